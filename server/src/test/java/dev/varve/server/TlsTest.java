@@ -34,7 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** TLS on the HTTP port. */
+/** TLS on the ports for clients. */
 @Timeout(120)
 class TlsTest {
 
@@ -73,11 +73,13 @@ class TlsTest {
     }
 
     private static InetSocketAddress address(VarveServer server) {
-        return new InetSocketAddress(
-                server.httpAddress().getAddress().isAnyLocalAddress()
-                        ? InetAddress.getLoopbackAddress()
-                        : server.httpAddress().getAddress(),
-                server.httpAddress().getPort());
+        return onThisMachine(server.httpAddress());
+    }
+
+    private static InetSocketAddress onThisMachine(InetSocketAddress bound) {
+        return bound.getAddress().isAnyLocalAddress()
+                ? new InetSocketAddress(InetAddress.getLoopbackAddress(), bound.getPort())
+                : bound;
     }
 
     private SSLSocket connect(VarveServer server) throws IOException {
@@ -152,6 +154,37 @@ class TlsTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"SET a 1\r\nGET a\r\n", "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n", "AUTH secret\r\n"})
+    void aPlainRedisClientGetsOneErrorAndChangesNothing(String commands) throws Exception {
+        try (VarveServer server = VarveServer.start(withRedisPort(options()).build());
+                RawClient plain = new RawClient(redisAddress(server));
+                RawClient redis = new RawClient(connect(redisAddress(server)));
+                RawClient client = secure(server)) {
+            assertThat(plain.send(commands).line()).startsWith("-ERR this port takes only TLS");
+            assertThat(plain.isClosed()).isTrue();
+            assertThat(redis.send("EXISTS a\r\n").line()).isEqualTo(":0");
+            assertThat(plainRequests(client)).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void theRedisPortTakesBothForTheTimeOfAChange() throws Exception {
+        try (VarveServer server = VarveServer.start(
+                        withRedisPort(options()).insecure(true).build());
+                RawClient plain = new RawClient(redisAddress(server));
+                RawClient redis = new RawClient(connect(redisAddress(server)));
+                RawClient client = secure(server)) {
+            assertThat(plain.send("SET a 1\r\n").line()).isEqualTo("+OK");
+            assertThat(redis.send("EXISTS a\r\n").line()).isEqualTo(":1");
+            assertThat(plainRequests(client)).isEqualTo(1);
+        }
+    }
+
+    private static ServerOptions.Builder withRedisPort(ServerOptions.Builder options) {
+        return options.resp(new ClusterSettings.Address("127.0.0.1", 0));
+    }
+
     @Test
     void bothAreTakenForTheTimeOfAChange() throws Exception {
         try (VarveServer server = VarveServer.start(options().insecure(true).build());
@@ -207,13 +240,19 @@ class TlsTest {
         "0.0.0.0, false, true, 404",
     })
     void whatAPortDemandsDependsOnItsAddress(String host, boolean tls, boolean insecure, int status) throws Exception {
-        ServerOptions.Builder options = options().http(host, 0).insecure(insecure);
+        ServerOptions.Builder options = options()
+                .http(host, 0)
+                .resp(new ClusterSettings.Address(host, 0))
+                .insecure(insecure);
         if (!tls) {
             options.tls(null);
         }
         try (VarveServer server = VarveServer.start(options.build());
-                RawClient client = tls ? secure(server) : new RawClient(address(server))) {
+                RawClient client = tls ? secure(server) : new RawClient(address(server));
+                RawClient redis =
+                        tls ? new RawClient(connect(redisAddress(server))) : new RawClient(redisAddress(server))) {
             assertThat(client.exchange(head("GET /read?key=a")).status()).isEqualTo(status);
+            assertThat(redis.send("EXISTS a\r\n").line()).startsWith(status == 401 ? "-NOAUTH" : ":0");
             for (String open : new String[] {"GET /livez", "GET /readyz", "GET /", "OPTIONS /read"}) {
                 assertThat(client.exchange(head(open)).status()).as(open).isEqualTo(200);
             }
@@ -237,9 +276,7 @@ class TlsTest {
     }
 
     private static InetSocketAddress redisAddress(VarveServer server) {
-        return new InetSocketAddress(
-                InetAddress.getLoopbackAddress(),
-                Objects.requireNonNull(server.respAddress()).getPort());
+        return onThisMachine(Objects.requireNonNull(server.respAddress()));
     }
 
     @ParameterizedTest
@@ -249,6 +286,11 @@ class TlsTest {
         assertThatThrownBy(() -> VarveServer.start(options))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContainingAll("--tls-cert", "--insecure");
+        ServerOptions redis =
+                options().resp(new ClusterSettings.Address(host, 0)).tls(null).build();
+        assertThatThrownBy(() -> VarveServer.start(redis))
+                .isInstanceOf(StartupException.class)
+                .hasMessageContainingAll("--resp", "--tls-cert", "--insecure");
     }
 
     @Test

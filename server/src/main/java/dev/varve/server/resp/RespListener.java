@@ -22,7 +22,7 @@ public final class RespListener {
 
     private final RespServer server;
     private final Port port;
-    private final boolean requiresSecret;
+    private final PortSecurity security;
 
     /** Binds the port. Commands get {@code LOADING} until {@link #serve} is called. */
     public RespListener(
@@ -34,7 +34,7 @@ public final class RespListener {
             InstantSource wallClock,
             RandomGenerator random) {
         server = new RespServer(loops, limits, version, wallClock, random);
-        requiresSecret = security.requiresSecret();
+        this.security = security;
         port = new Port(loops, address, security, this::connect);
         server.setPort(port.address().getPort());
         port.accept();
@@ -43,12 +43,16 @@ public final class RespListener {
     private void connect(EventLoopContext loop, SocketChannel accepted, @Nullable Problem refusal) {
         // Clients keep idle connections for hours. So the system finds out whether a silent client is still there.
         accepted.config().setOption(ChannelOption.SO_KEEPALIVE, true);
-        accepted.pipeline().addLast(new RespConnection(server, loop, accepted, refusal));
+        RespConnection connection = new RespConnection(server, loop, accepted, refusal);
+        if (!security.takesPlain()) {
+            accepted.pipeline().addLast(new TlsRequirement(connection));
+        }
+        accepted.pipeline().addLast(connection);
     }
 
     /** Returns whether commands without a login have no rights, whatever the rights of {@code anonymous} are. */
     public boolean requiresSecret() {
-        return requiresSecret;
+        return security.requiresSecret();
     }
 
     /** Starts to serve a store. */
