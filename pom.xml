@@ -28,7 +28,6 @@
     <module>cli</module>
     <module>testkit</module>
     <module>system-tests</module>
-    <module>bench</module>
     <module>examples</module>
   </modules>
 
@@ -43,11 +42,14 @@
     <!-- Relative to each module. The launcher's build (-Dquick) has its own, so that classes which were compiled
          without the checks never pass for checked ones. -->
     <varve.build.directory>target</varve.build.directory>
-    <!-- Lincheck attaches an agent, and some test libraries still use Unsafe: neither is worth a warning here. -->
-    <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED -XX:+EnableDynamicAgentLoading --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
+    <!-- Some libraries still use Unsafe, which is not worth a warning in tests. -->
+    <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
          whose tests look for races leave this empty, since the optimizing compiler shows more of them. -->
     <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</varve.test.compiler>
+    <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
+    <excludedGroups>proof</excludedGroups>
+    <varve.proofs>false</varve.proofs>
 
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.7</assertj.version>
@@ -57,11 +59,9 @@
     <jackson.version>3.2.4</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jline.version>4.5.0</jline.version>
-    <jmh.version>1.37</jmh.version>
     <jraft.version>1.4.1</jraft.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <lincheck.version>3.7</lincheck.version>
     <logback.version>1.5.38</logback.version>
     <lz4.version>1.13.0</lz4.version>
     <netty.version>4.2.18.Final</netty.version>
@@ -211,11 +211,6 @@
         <artifactId>HdrHistogram</artifactId>
         <version>${hdrhistogram.version}</version>
       </dependency>
-      <dependency>
-        <groupId>org.openjdk.jmh</groupId>
-        <artifactId>jmh-core</artifactId>
-        <version>${jmh.version}</version>
-      </dependency>
 
       <!-- Command line -->
       <dependency>
@@ -302,11 +297,6 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
         <version>${archunit.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.jetbrains.lincheck</groupId>
-        <artifactId>lincheck</artifactId>
-        <version>${lincheck.version}</version>
       </dependency>
       <dependency>
         <groupId>com.code-intelligence</groupId>
@@ -427,6 +417,9 @@
             <enableAssertions>true</enableAssertions>
             <argLine>${varve.test.jvm}</argLine>
             <trimStackTrace>false</trimStackTrace>
+            <systemPropertyVariables>
+              <varve.proofs>${varve.proofs}</varve.proofs>
+            </systemPropertyVariables>
           </configuration>
         </plugin>
         <plugin>
@@ -684,10 +677,34 @@
       </modules>
     </profile>
     <profile>
+      <!-- Every test of every module, with all its seeds. -Dtest turns this on, so that a named test always runs. -->
+      <id>proofs</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <modules>
+        <module>bench</module>
+      </modules>
+      <properties>
+        <excludedGroups></excludedGroups>
+        <varve.proofs>true</varve.proofs>
+      </properties>
+    </profile>
+    <profile>
+      <!-- The benchmarks. Their scripts build with this profile. -->
+      <id>bench</id>
+      <modules>
+        <module>bench</module>
+      </modules>
+    </profile>
+    <profile>
       <!-- Chaos for a long time, instead of all other tests. -->
       <id>chaos</id>
       <properties>
         <skipTests>true</skipTests>
+        <excludedGroups></excludedGroups>
       </properties>
     </profile>
     <profile>

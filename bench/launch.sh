@@ -9,7 +9,7 @@ launch() {
     classpath=$root/bench/target/quick/classpath
     log=$root/bench/target/build.log
     mkdir -p "${log%/*}"
-    if ! JAVA_HOME=$jdk mvn --batch-mode --file "$root/pom.xml" -Dquick -pl bench -am package \
+    if ! JAVA_HOME=$jdk mvn --batch-mode --file "$root/pom.xml" -Dquick -Pbench -pl bench -am package \
         dependency:build-classpath -Dmdep.outputFile=target/quick/classpath </dev/null >"$log" 2>&1; then
         grep -m 5 '^\[ERROR\]' "$log" >&2 || tail -n 5 "$log" >&2
         echo "bench/$name: the build failed. The whole log: $log" >&2

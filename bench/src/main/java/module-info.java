@@ -10,7 +10,6 @@ module dev.varve.bench {
     requires io.netty.codec.http;
     requires io.netty.transport;
     requires java.net.http;
-    requires jmh.core;
     requires lmdbjava;
     requires rocksdbjni;
     requires static transitive org.jspecify;
