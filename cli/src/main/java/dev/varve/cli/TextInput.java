@@ -1,10 +1,10 @@
 package dev.varve.cli;
 
+import dev.varve.protocol.TextEncoding;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
-import java.nio.charset.Charset;
 import java.nio.charset.CharsetDecoder;
 import java.nio.charset.CharsetEncoder;
 import java.nio.charset.CoderResult;
@@ -23,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 public final class TextInput extends InputStream {
 
     private static final int BUFFER_BYTES = 64 << 10;
-    private static final int MARK_BYTES_MAX = 3;
     /** A char of UTF-16 has at most three bytes in UTF-8. */
     private static final int BYTES_PER_CHAR_MAX = 3;
 
@@ -116,17 +115,10 @@ public final class TextInput extends InputStream {
     /** Reads the first bytes and passes over a byte order mark. */
     private CharsetDecoder begin() throws IOException {
         raw.clear();
-        int count = in.readNBytes(raw.array(), 0, MARK_BYTES_MAX);
-        raw.position(count).flip();
-        int first = count < 2 ? 0 : raw.getShort(0) & 0xFFFF;
-        Charset charset = StandardCharsets.UTF_8;
-        if (first == 0xFEFF || first == 0xFFFE) {
-            charset = first == 0xFEFF ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_16LE;
-            raw.position(2);
-        } else if (first == 0xEFBB && count == MARK_BYTES_MAX && raw.get(2) == (byte) 0xBF) {
-            raw.position(MARK_BYTES_MAX);
-        }
-        return charset.newDecoder();
+        int count = in.readNBytes(raw.array(), 0, TextEncoding.MARK_BYTES_MAX);
+        TextEncoding encoding = TextEncoding.of(raw.array(), count);
+        raw.limit(count).position(encoding.markBytes());
+        return encoding.charset().newDecoder();
     }
 
     private void decode(CharsetDecoder decoding) {

@@ -6,7 +6,7 @@ import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 
 /**
- * Parses the body of {@code /batchput}: one JSON object in UTF-8 whose values are all strings. Duplicate names, empty
+ * Parses the body of {@code /batchput}: one JSON object whose values are all strings. Duplicate names, empty
  * names, lone surrogates and data after the object are rejected, because the stored result would not be what the client
  * intended.
  */

@@ -3,8 +3,9 @@ package dev.varve.protocol;
 import java.io.ByteArrayInputStream;
 import java.io.InputStreamReader;
 import java.io.Reader;
-import java.nio.charset.StandardCharsets;
+import java.nio.charset.CharacterCodingException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.ObjectReadContext;
@@ -38,18 +39,30 @@ final class JsonBody {
      * Passes a parser of the body to the reader.
      *
      * @param remedy says which body to send instead
-     * @throws ProblemException if the body is not JSON in UTF-8
+     * @throws ProblemException if the body is not JSON in a {@link TextEncoding}
      */
     static void parse(byte[] body, int length, String remedy, Consumer<JsonParser> reader) {
-        if (!Utf8.isValid(body, 0, length)) {
-            throw new ProblemException(ErrorCode.MALFORMED_BODY, "The body is not UTF-8.", remedy);
-        }
-        // The parser gets characters, because it would guess the encoding of bytes.
-        Reader characters = new InputStreamReader(new ByteArrayInputStream(body, 0, length), StandardCharsets.UTF_8);
-        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), characters)) {
+        read(body, length, remedy, parser -> {
             reader.accept(parser);
+            return true;
+        });
+    }
+
+    /** Like {@link #parse}, and returns the reader's result. */
+    static <T> T read(byte[] body, int length, String remedy, Function<JsonParser, T> reader) {
+        TextEncoding encoding = TextEncoding.of(body, length);
+        int from = encoding.markBytes();
+        // The parser gets characters, because it would guess the encoding of bytes.
+        Reader characters = new InputStreamReader(
+                new ByteArrayInputStream(body, from, length - from),
+                encoding.charset().newDecoder());
+        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), characters)) {
+            return reader.apply(parser);
         } catch (JacksonException e) {
-            throw new ProblemException(ErrorCode.MALFORMED_BODY, notJson(e), remedy);
+            String detail = e.getCause() instanceof CharacterCodingException
+                    ? "The body is not " + encoding.charset() + "."
+                    : notJson(e);
+            throw new ProblemException(ErrorCode.MALFORMED_BODY, detail, remedy);
         }
     }
 

@@ -2,11 +2,8 @@ package dev.varve.protocol;
 
 import java.util.ArrayList;
 import java.util.List;
-import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
-import tools.jackson.core.ObjectReadContext;
-import tools.jackson.core.json.JsonFactory;
 
 /**
  * The body of {@code PUT /v1/users/NAME}, such as
@@ -20,7 +17,6 @@ public record UserJson(boolean disabled, List<Right> rights) {
     private static final String REMEDY = "Send an object such as"
             + " {\"rights\":[{\"read\":\"conf/\"},{\"write\":\"app/\"},{\"monitor\":true},{\"admin\":true}]}; nothing was"
             + " changed.";
-    private static final JsonFactory FACTORY = new JsonFactory();
 
     /**
      * A right.
@@ -40,15 +36,7 @@ public record UserJson(boolean disabled, List<Right> rights) {
      * @throws ProblemException if it has another form
      */
     public static UserJson parse(byte[] json) {
-        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), json)) {
-            UserJson user = user(parser);
-            if (parser.nextToken() != null) {
-                throw malformed("There is something behind the object.");
-            }
-            return user;
-        } catch (JacksonException e) {
-            throw malformed("The body is not JSON: " + e.getOriginalMessage() + ".");
-        }
+        return JsonBody.read(json, json.length, REMEDY, UserJson::user);
     }
 
     private static UserJson user(JsonParser parser) {
@@ -75,6 +63,7 @@ public record UserJson(boolean disabled, List<Right> rights) {
                 default -> throw malformed("There is no member \"" + name + "\".");
             }
         }
+        expect(parser.nextToken() == null, "The body continues after the JSON object.");
         expect(rights != null, "There is no member \"rights\".");
         return new UserJson(disabled, rights == null ? List.of() : rights);
     }

@@ -91,7 +91,7 @@ class BatchPutJsonTest {
                 "{'a':'1'}",
                 "{a:\"1\"}",
                 "{\"a\":\"1\"/**/}",
-                "\ufeff{\"a\":\"1\"}"
+                " \ufeff{\"a\":\"1\"}"
             })
     void whatIsNotAnObjectOfStringsIsRefused(String body) {
         assertThatThrownBy(() -> parse(body))

@@ -55,14 +55,21 @@ final class Session {
         return exitCode;
     }
 
-    /** Runs the commands of a text, one after the other, until one of them is interrupted or ends the session. */
-    void run(String text) throws IOException {
+    /**
+     * Runs the commands of a text, one after the other, until one of them is interrupted or ends the session.
+     *
+     * @return false if one of them failed
+     */
+    boolean run(String text) throws IOException {
+        boolean succeeded = true;
         for (List<Word> command : ShellParser.commands(text)) {
             exitCode = foreground.run(() -> run(command));
+            succeeded &= ended || exitCode == ExitCode.OK;
             if (ended || foreground.wasInterrupted()) {
-                return;
+                break;
             }
         }
+        return succeeded;
     }
 
     private int run(List<Word> command) throws IOException {

@@ -2,7 +2,9 @@ package dev.varve.cli.shell;
 
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
+import dev.varve.cli.TextInput;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,8 +25,8 @@ import picocli.CommandLine.Mixin;
             "Its connection options hold for all commands. The Tab key completes commands, options and keys.",
             "Words are quoted as in sh, and nothing is expanded. The history does not keep lines that contain a secret"
                     + " or begin with a space.",
-            "If standard input is not a terminal, each of its lines is a command. The exit code is that of the last"
-                    + " one."
+            "If standard input is not a terminal, each of its lines is a command. All lines run, and the exit code"
+                    + " is 1 if one fails. If only the last command fails, its exit code 3 or 4 is kept."
         })
 public final class ShellCommand implements Callable<Integer> {
 
@@ -54,9 +56,16 @@ public final class ShellCommand implements Callable<Integer> {
         Session session =
                 new Session(program, each, new Foreground(), words -> program.run(each, words.toArray(String[]::new)));
         ShellParser parser = new ShellParser();
-        BufferedReader lines = new BufferedReader(new InputStreamReader(console.in(), StandardCharsets.UTF_8));
+        BufferedReader lines = new BufferedReader(
+                new InputStreamReader(new TextInput("standard input", console.in()), StandardCharsets.UTF_8));
         StringBuilder command = new StringBuilder();
-        for (String line = lines.readLine(); line != null && !session.ended(); line = lines.readLine()) {
+        long lineNumber = 0;
+        long commandLine = 0;
+        long failures = 0;
+        long firstFailureLine = 0;
+        for (String line; !session.ended() && (line = lines.readLine()) != null; ) {
+            lineNumber++;
+            commandLine = command.isEmpty() ? lineNumber : commandLine;
             command.append(line);
             try {
                 parser.parse(command.toString(), 0, ParseContext.ACCEPT_LINE);
@@ -64,13 +73,20 @@ public final class ShellCommand implements Callable<Integer> {
                 command.append('\n');
                 continue;
             }
-            session.run(command.toString());
+            if (!session.run(command.toString()) && failures++ == 0) {
+                firstFailureLine = commandLine;
+            }
             command.setLength(0);
         }
         if (!command.isEmpty()) {
-            throw new Failure("The last command was not run, since a quotation mark is not closed.");
+            throw new Failure(
+                    "The command in line " + commandLine + " was not run, since a quotation mark is not closed.");
         }
-        return session.exitCode();
+        int last = session.exitCode();
+        if (failures == 0 || (failures == 1 && (last == ExitCode.NOT_FOUND || last == ExitCode.CONDITION))) {
+            return last;
+        }
+        throw new Failure("Failed commands: " + failures + ", the first in line " + firstFailureLine + ".");
     }
 
     /** Standard input of a command whose line came from standard input. */
