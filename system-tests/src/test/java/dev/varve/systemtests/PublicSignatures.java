@@ -2,7 +2,6 @@ package dev.varve.systemtests;
 
 import java.io.IOException;
 import java.lang.reflect.Constructor;
-import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Member;
 import java.lang.reflect.Method;
@@ -20,11 +19,7 @@ import java.util.regex.Pattern;
  */
 final class PublicSignatures {
 
-    private static final Set<String> PACKAGES = Set.of("dev.varve.storage", "dev.varve.client");
-
-    /** Records that only the store makes: they may get further components. */
-    private static final Set<String> MADE_BY_THE_STORE =
-            Set.of("dev.varve.storage.StoreStats", "dev.varve.storage.ScrubStatus");
+    private static final Set<String> PACKAGES = Set.of("dev.varve.storage", "dev.varve.embedded", "dev.varve.client");
 
     /** A class of a package that is not exported to programs. */
     private static final Pattern INTERNAL = Pattern.compile("dev\\.varve\\.storage\\.[a-z]");
@@ -61,8 +56,7 @@ final class PublicSignatures {
             String text = text(member);
             boolean usable = (member.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) != 0
                     && !member.isSynthetic()
-                    && !INTERNAL.matcher(text).find()
-                    && !(member instanceof Constructor && MADE_BY_THE_STORE.contains(type.getName()));
+                    && !INTERNAL.matcher(text).find();
             if (usable) {
                 lines.add(type.getName() + ": " + text);
             }
@@ -112,7 +106,6 @@ final class PublicSignatures {
             case Constructor<?> constructor -> constructor.toGenericString();
             default -> throw new IllegalArgumentException(member.toString());
         };
-        String plain = text.replaceAll("\\b(final|synchronized|default|abstract|transient|volatile) ", "");
-        return member instanceof Executable ? plain.replaceAll(" throws .*", "") : plain;
+        return text.replaceAll("\\b(final|synchronized|default|abstract|transient|volatile) ", "");
     }
 }

@@ -3,29 +3,53 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.ErrorCode;
+import dev.varve.testkit.network.FreePort;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.spi.ToolProvider;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What the first released version offered to programs and dashboards is still there. The lists stand in
- * {@code released}; a line may never be taken out of them. A test of module {@code cli} does the same for commands and
- * options.
+ * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
+ * line may never be taken out of them. A test of module {@code cli} does the same for commands and options.
  */
 class ReleasedInterfaceTest {
+
+    /** A word of a Redis command; single quotes hold one with spaces. */
+    private static final Pattern WORD = Pattern.compile("'([^']*)'|\\S+");
+
+    private static final Pattern HEADER = Pattern.compile("([A-Za-z-]+): (.*)");
+    private static final Pattern LABEL = Pattern.compile("(\\w+)=\"");
+    private static final Pattern SECRET_ID = Pattern.compile("\"id\":\"(\\w+)\",\"secret\"");
+
+    private static ServerProcess server;
+    private static int redisPort;
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -33,10 +57,37 @@ class ReleasedInterfaceTest {
     @TempDir
     private Path directory;
 
+    /** Starts a cluster of one node. It has a certificate for the sake of its metric, and also takes plain requests. */
+    @BeforeAll
+    static void start(@TempDir Path home) throws Exception {
+        SelfSignedCertificate tls = SelfSignedCertificate.create(home);
+        redisPort = FreePort.find();
+        server = new ServerProcess(
+                home,
+                List.of("-Xmx160m", "-XX:TieredStopAtLevel=1"),
+                "--memory=40MiB",
+                "--node-id=n1",
+                "--raft=127.0.0.1:" + FreePort.find(),
+                "--bootstrap",
+                "--resp=127.0.0.1:" + redisPort,
+                "--tls-cert=" + tls.certificate(),
+                "--tls-key=" + tls.key(),
+                "--insecure");
+        server.start();
+    }
+
+    @AfterAll
+    static void stop() {
+        server.close();
+    }
+
     private static List<String> released(String list) throws IOException {
         try (InputStream lines =
                 Objects.requireNonNull(ReleasedInterfaceTest.class.getResourceAsStream("/released/" + list))) {
-            return new String(lines.readAllBytes(), UTF_8).lines().toList();
+            return new String(lines.readAllBytes(), UTF_8)
+                    .lines()
+                    .filter(line -> !line.startsWith("#"))
+                    .toList();
         }
     }
 
@@ -47,34 +98,134 @@ class ReleasedInterfaceTest {
         for (String line : released) {
             present.addAll(PublicSignatures.of(Class.forName(line.substring(0, line.indexOf(':')))));
         }
-        assertThat(released)
-                .allMatch(line -> present.contains(line) || PublicSignatures.hasParents(line), "is still offered");
+        assertThat(released.stream().filter(line -> !present.contains(line) && !PublicSignatures.hasParents(line)))
+                .as("no longer offered")
+                .isEmpty();
+    }
+
+    @Test
+    void aProgramThatDependsOnTheShapeOfEveryTypeCompiles() throws IOException {
+        Path source = Files.write(directory.resolve("Shapes.java"), released("0.2.0/Shapes.java"));
+        StringWriter messages = new StringWriter();
+        PrintWriter out = new PrintWriter(messages);
+        int exitCode = ToolProvider.findFirst("javac")
+                .orElseThrow()
+                .run(out, out, "-proc:none", "-cp", System.getProperty("java.class.path"), source.toString());
+        assertThat(exitCode).as(messages::toString).isZero();
     }
 
     @Test
     void aProgramUsesAStoreAsBefore() {
         assertThat(ReleasedProgram.embedded(directory.resolve("store"), directory.resolve("copy")))
                 .containsExactly("revisions 4", "b=2", "e=5", "c=3", "b=2", "a was 1", "TOO_LARGE");
+        assertThat(SecondReleasedProgram.embedded(directory.resolve("second")))
+                .containsExactly(
+                        "deadline true", "hits 5", "hits [6], repeated true", "condition 1", "hits=5", "NOT_A_NUMBER");
     }
 
     @Test
-    void routesHeadersAndMetricsAreThere() throws Exception {
-        try (ClusterProcesses cluster = new ClusterProcesses(
-                        directory,
-                        List.of("n1"),
-                        List.of("--memory=40MiB"),
-                        (from, to, listened) -> listened,
-                        (name, jvmOptions, arguments) -> Program.command(jvmOptions, arguments))
-                .start()) {
-            String url = cluster.node("n1").url();
-            for (String line : released("routes.txt")) {
-                String[] route = line.split(" ", -1);
-                assertThat(send(route[0], url + route[1]).statusCode()).as(line).isNotIn(404, 405);
-            }
-            assertThat(metrics(send("GET", url + "/metrics").body())).containsAll(released("metrics.txt"));
-            headersMeanWhatTheyMeant(url);
-            assertThat(ReleasedProgram.remote(url)).containsExactly("gone", "program/b=2", "program/c=3", "not found");
+    void aProgramUsesTheClientAsBefore() {
+        assertThat(ReleasedProgram.remote(server.url()))
+                .containsExactly("gone", "program/b=2", "program/c=3", "not found");
+        assertThat(SecondReleasedProgram.remote(server.url()))
+                .containsExactly(
+                        "ttl true, revision true",
+                        "exists",
+                        "hits 5",
+                        "hits [6]",
+                        "3 keys, next second/b",
+                        "copied 3",
+                        "second/hits=5",
+                        "0 keys");
+    }
+
+    @Test
+    void theFirstRoutesAndHeadersAreThere() throws Exception {
+        for (String line : released("routes.txt")) {
+            String[] route = line.split(" ", -1);
+            assertThat(send(route[0], server.url() + route[1]).statusCode())
+                    .as(line)
+                    .isNotIn(404, 405);
         }
+        headersMeanWhatTheyMeant(server.url());
+    }
+
+    @Test
+    void metricsHaveTheirNamesTypesAndLabels() throws Exception {
+        assertThat(metrics(send("GET", server.url() + "/metrics").body())).containsAll(released("metrics.txt"));
+    }
+
+    @Test
+    void errorsHaveTheirCodesAndStatuses() throws IOException {
+        assertThat(Stream.of(ErrorCode.values()).map(error -> error.status() + " " + error.code()))
+                .containsAll(released("0.2.0/errors.txt"));
+    }
+
+    @Test
+    void requestsGetTheAnswersThatTheyGot() throws Exception {
+        Map<String, String> variables = new HashMap<>();
+        for (String line : released("0.2.0/http.txt")) {
+            String[] sides = line.split(" => ", -1);
+            String request = sides[0];
+            for (Map.Entry<String, String> variable : variables.entrySet()) {
+                request = request.replace("$" + variable.getKey(), variable.getValue());
+            }
+            HttpResponse<InputStream> answer = http.send(request(request), BodyHandlers.ofInputStream());
+            String body;
+            try (BufferedReader reader = new BufferedReader(new InputStreamReader(answer.body(), UTF_8))) {
+                body = request.contains("/v1/watch") ? reader.readLine() : reader.readAllAsString();
+            }
+            List<String> expected = List.of(sides[1].split(" \\| ", -1));
+            assertThat(answer.statusCode()).as("%s%n%s", line, body).hasToString(expected.getFirst());
+            for (String part : expected.subList(1, expected.size())) {
+                Matcher header = HEADER.matcher(part);
+                if (header.matches()) {
+                    assertThat(answer.headers().firstValue(header.group(1)).orElse(null))
+                            .as(line)
+                            .matches(glob(header.group(2)));
+                } else {
+                    assertThat(body).as(line).matches(glob(part));
+                }
+            }
+            for (String name : List.of("ETag", "Varve-Revision")) {
+                answer.headers().firstValue(name).ifPresent(value -> variables.put(name, value));
+            }
+            SECRET_ID.matcher(body).results().forEach(id -> variables.put("id", id.group(1)));
+        }
+    }
+
+    private static HttpRequest request(String text) {
+        List<String> parts = List.of(text.split(" \\| ", -1));
+        String[] route = parts.getFirst().replace("\"", "").split(" ", -1); // An ETag without quotes is a revision.
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(URI.create(server.url() + route[1])).method(route[0], BodyPublishers.noBody());
+        for (String part : parts.subList(1, parts.size())) {
+            Matcher header = HEADER.matcher(part);
+            if (header.matches()) {
+                request.header(header.group(1), header.group(2));
+            } else {
+                request.method(route[0], BodyPublishers.ofString(part));
+            }
+        }
+        return request.build();
+    }
+
+    @Test
+    void redisCommandsGetTheRepliesThatTheyGot() throws IOException {
+        try (RedisConnection redis = new RedisConnection(redisPort)) {
+            for (String line : released("0.2.0/redis.txt")) {
+                String[] sides = line.split(" => ", -1);
+                String[] words = WORD.matcher(sides[0])
+                        .results()
+                        .map(word -> Objects.requireNonNullElse(word.group(1), word.group()))
+                        .toArray(String[]::new);
+                assertThat(redis.call(words)).as(line).matches(glob(sides[1]));
+            }
+        }
+    }
+
+    private static Pattern glob(String text) {
+        return Pattern.compile(Pattern.quote(text).replace("*", "\\E.*\\Q"), Pattern.DOTALL);
     }
 
     private void headersMeanWhatTheyMeant(String url) throws Exception {
@@ -102,11 +253,18 @@ class ReleasedInterfaceTest {
                 .isEqualToIgnoringWhitespace("{\"value\":\"\"}");
     }
 
+    /** Returns {@code NAME TYPE} for each metric, and {@code NAME{LABEL}} for each of its labels. */
     private static Set<String> metrics(String page) {
         Set<String> names = new TreeSet<>();
-        page.lines()
-                .filter(line -> line.startsWith("# TYPE "))
-                .forEach(line -> names.add(line.substring("# TYPE ".length())));
+        for (String line : page.lines().toList()) {
+            if (line.startsWith("# TYPE ")) {
+                names.add(line.substring("# TYPE ".length()));
+            } else if (!line.startsWith("#")) {
+                LABEL.matcher(line)
+                        .results()
+                        .forEach(label -> names.add(line.substring(0, line.indexOf('{') + 1) + label.group(1) + "}"));
+            }
+        }
         return names;
     }
 

@@ -193,7 +193,7 @@ class ReleasedStoresTest {
     /** Unpacks an archive into the directory, and returns the lines of its lists. */
     private Map<String, List<String>> unpack(String name) throws IOException {
         try (InputStream archive =
-                        Objects.requireNonNull(getClass().getResourceAsStream("/released/" + name + ".zip"));
+                        Objects.requireNonNull(getClass().getResourceAsStream("/released/0.1.0/" + name + ".zip"));
                 ZipInputStream zip = new ZipInputStream(archive)) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 Path file = directory.resolve(entry.getName());

@@ -1,0 +1,91 @@
+package dev.varve.systemtests;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.BufferedInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.util.StringJoiner;
+import java.util.concurrent.TimeUnit;
+import javax.net.SocketFactory;
+
+/** One connection to a Redis port of this machine. It never repeats a command. Each character stands for one byte. */
+final class RedisConnection implements AutoCloseable {
+
+    private final Socket socket;
+    private final InputStream in;
+
+    RedisConnection(int port) throws IOException {
+        this(SocketFactory.getDefault(), port);
+    }
+
+    RedisConnection(SocketFactory sockets, int port) throws IOException {
+        socket = sockets.createSocket(InetAddress.getLoopbackAddress(), port);
+        socket.setSoTimeout((int) TimeUnit.SECONDS.toMillis(Program.PATIENCE_SECONDS));
+        socket.setTcpNoDelay(true);
+        in = new BufferedInputStream(socket.getInputStream());
+    }
+
+    /**
+     * Sends a command and returns its reply: {@code +OK}, {@code -ERR ...}, {@code :1}, {@code nil}, {@code "text"},
+     * {@code [a, b]}, or a map of RESP3 as <code>{key, value}</code>.
+     */
+    String call(String... words) throws IOException {
+        StringBuilder command = new StringBuilder("*" + words.length + "\r\n");
+        for (String word : words) {
+            command.append('$')
+                    .append(word.length())
+                    .append("\r\n")
+                    .append(word)
+                    .append("\r\n");
+        }
+        socket.getOutputStream().write(command.toString().getBytes(ISO_8859_1));
+        return reply();
+    }
+
+    private String reply() throws IOException {
+        String line = line();
+        if (line.equals("$-1") || line.equals("*-1") || line.equals("_")) {
+            return "nil";
+        }
+        return switch (line.charAt(0)) {
+            case '$' -> bulk(Integer.parseInt(line.substring(1)));
+            case '*' -> elements(Integer.parseInt(line.substring(1)), "[", "]");
+            case '%' -> elements(2 * Integer.parseInt(line.substring(1)), "{", "}");
+            default -> line;
+        };
+    }
+
+    private String bulk(int length) throws IOException {
+        String text = new String(in.readNBytes(length), ISO_8859_1);
+        line();
+        return '"' + text + '"';
+    }
+
+    private String elements(int count, String open, String close) throws IOException {
+        StringJoiner elements = new StringJoiner(", ", open, close);
+        for (int i = 0; i < count; i++) {
+            elements.add(reply());
+        }
+        return elements.toString();
+    }
+
+    private String line() throws IOException {
+        StringBuilder line = new StringBuilder();
+        for (int next = in.read(); next != '\n'; next = in.read()) {
+            if (next < 0) {
+                throw new EOFException("the server closed the connection");
+            }
+            line.append((char) next);
+        }
+        return line.substring(0, line.length() - 1);
+    }
+
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}
