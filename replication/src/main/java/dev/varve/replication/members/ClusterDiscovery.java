@@ -59,7 +59,10 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     private static final byte[] FOUNDS_NOT = {0};
 
     private static final Logger logger = LoggerFactory.getLogger(ClusterDiscovery.class);
-    private static final int ASK_MILLIS = 1000;
+
+    /** Long enough for a slow node. A call to a node that does not accept the connection fails sooner. */
+    private static final int ASK_MILLIS = 5000;
+
     private static final long PAUSE_MILLIS = 100;
     private static final long SAY_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long SAY_NANOS_MAX = TimeUnit.MINUTES.toNanos(5);
@@ -123,11 +126,10 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     /** Searches like {@link #decide}, but does not answer other nodes. For a node whose directory is not empty. */
     public Founding search() throws IOException {
         GrowingPause pause = new GrowingPause(ticker, SAY_NANOS, SAY_NANOS_MAX);
+        ClusterEnquiry enquiry = ClusterEnquiry.repeated(options.node(), security);
         while (true) {
-            if (stopped.getAsBoolean()) {
-                throw new InterruptedIOException("stopped while waiting for a node of the cluster");
-            }
-            Answers answers = ask();
+            checkNotStopped();
+            Answers answers = ask(enquiry);
             Found found = answers.found();
             if (found != null) {
                 logger.info("node '{}' joins the cluster {} of '{}'", options.node(), found.cluster(), found.peer());
@@ -142,6 +144,12 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                 logger.info("{}", words);
             }
             pause();
+        }
+    }
+
+    private void checkNotStopped() throws InterruptedIOException {
+        if (stopped.getAsBoolean()) {
+            throw new InterruptedIOException("stopped while waiting for a node of the cluster");
         }
     }
 
@@ -176,7 +184,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                     + " --bootstrap to start a cluster with its data, or give an empty directory with --data to"
                     + " join one");
         }
-        Found found = ask().found();
+        Found found = ask(ClusterEnquiry.once(options.node(), security)).found();
         if (found != null) {
             throw new IOException(
                     "it holds the data of a single node, which cannot join a cluster, and node '" + found.peer()
@@ -197,12 +205,11 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
         String cluster = MessageIds.cluster(incarnation);
         addresses.refresh();
         List<String> running = new ArrayList<>();
+        ClusterEnquiry enquiry = ClusterEnquiry.once(options.node(), security);
         for (String peer : others()) {
             InetSocketAddress address = addresses.resolve(peer);
             try {
-                if (address != null
-                        && ClusterEnquiry.cluster(options.node(), peer, address, security, ASK_MILLIS)
-                                .equals(cluster)) {
+                if (address != null && enquiry.cluster(peer, address).equals(cluster)) {
                     running.add("'" + peer + "' at " + addresses.words(peer));
                 }
             } catch (IOException e) {
@@ -303,18 +310,19 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     }
 
     /** Asks each peer once for its cluster. */
-    private Answers ask() {
+    private Answers ask(ClusterEnquiry enquiry) throws InterruptedIOException {
         addresses.refresh();
         Set<String> free = new TreeSet<>();
         Map<String, String> troubles = new TreeMap<>();
         for (String peer : others()) {
+            checkNotStopped();
             InetSocketAddress address = addresses.resolve(peer);
             if (address == null) {
                 troubles.put(peer, "its address is unknown");
                 continue;
             }
             try {
-                String cluster = ClusterEnquiry.cluster(options.node(), peer, address, security, ASK_MILLIS);
+                String cluster = enquiry.cluster(peer, address);
                 if (!cluster.equals(TransportIdentity.NO_CLUSTER)) {
                     return new Answers(new Found(peer, cluster, MessageIds.incarnation(cluster)), free, troubles);
                 }

@@ -21,8 +21,6 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class NodeSearch {
 
-    private static final int ASK_MILLIS = 1000;
-
     private final InetSocketAddress name;
     private final Lookup lookup;
     private final Enquiry enquiry;
@@ -65,11 +63,8 @@ public final class NodeSearch {
      * @param name the DNS name, and the port on which all nodes listen for each other
      */
     public static NodeSearch of(String asking, InetSocketAddress name, Lookup lookup, TransportSecurity security) {
-        return new NodeSearch(
-                name,
-                lookup,
-                address ->
-                        ClusterEnquiry.at(address, asking, security, ASK_MILLIS).node());
+        ClusterEnquiry enquiry = ClusterEnquiry.repeated(asking, security);
+        return new NodeSearch(name, lookup, address -> enquiry.at(address).node());
     }
 
     /** Resolves the name, and asks the addresses whose nodes are unknown. May block. Returns all nodes found so far. */

@@ -1,5 +1,6 @@
 package dev.varve.replication.transport;
 
+import dev.varve.storage.io.Ticker;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import java.io.DataInputStream;
@@ -7,6 +8,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Set;
@@ -16,11 +18,38 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks a node to which cluster it belongs. It sends a hello without a cluster. Once both sides have proven their
- * identity, the other node answers with a hello that names its cluster. Blocks.
+ * identity, the other node answers with a hello that names its cluster. After a timeout the next question gets more
+ * time (see {@link ConnectLimit}), so keep one enquiry for all attempts. Blocks. Thread-safe.
  */
 public final class ClusterEnquiry {
 
-    private ClusterEnquiry() {}
+    /** Sockets measure their timeouts in real time. */
+    private final Ticker ticker = Ticker.system();
+
+    private final String asking;
+    private final TransportSecurity security;
+    private final ConnectLimit limit;
+
+    ClusterEnquiry(String asking, TransportSecurity security, int firstMillis) {
+        this.asking = asking;
+        this.security = security;
+        this.limit = new ConnectLimit(firstMillis, ticker);
+    }
+
+    /**
+     * Creates an enquiry for questions that are repeated until a node answers. It starts with a short time limit.
+     *
+     * @param asking the name of the calling node
+     * @param security how nodes prove their identity
+     */
+    public static ClusterEnquiry repeated(String asking, TransportSecurity security) {
+        return new ClusterEnquiry(asking, security, TransportOptions.defaults().connectMillis());
+    }
+
+    /** Creates an enquiry for a question that is asked only once. It starts with the longest time limit. */
+    public static ClusterEnquiry once(String asking, TransportSecurity security) {
+        return new ClusterEnquiry(asking, security, ConnectLimit.MILLIS_MAX);
+    }
 
     /**
      * A node that has answered.
@@ -32,37 +61,32 @@ public final class ClusterEnquiry {
     /**
      * Returns the name of the cluster of the node at an address.
      *
-     * @param asking the name of the calling node
      * @param asked the name of the node that is expected at the address
-     * @param security how nodes prove their identity
      * @throws IOException if no node answers in time, another node answers, or the node refuses; the message tells
      *     which
      */
-    public static String cluster(
-            String asking, String asked, InetSocketAddress address, TransportSecurity security, int timeoutMillis)
-            throws IOException {
-        return ask(asking, asked, address, security, timeoutMillis).cluster();
+    public String cluster(String asked, InetSocketAddress address) throws IOException {
+        return ask(asked, address).cluster();
     }
 
     /**
      * Asks which node is at an address.
      *
-     * @param asking the name of the calling node
-     * @param security how nodes prove their identity
      * @throws IOException if no node answers in time, or the node refuses; the message tells which
      */
-    public static Answer at(InetSocketAddress address, String asking, TransportSecurity security, int timeoutMillis)
-            throws IOException {
-        return ask(asking, CallerGreeting.ANY_NODE, address, security, timeoutMillis);
+    public Answer at(InetSocketAddress address) throws IOException {
+        return ask(CallerGreeting.ANY_NODE, address);
     }
 
-    private static Answer ask(
-            String asking, String asked, InetSocketAddress address, TransportSecurity security, int timeoutMillis)
-            throws IOException {
+    private Answer ask(String asked, InetSocketAddress address) throws IOException {
         CallerGreeting greeting = new CallerGreeting(new Hello("", asking, asked), security);
+        long startNanos = ticker.nanos();
+        int millis = limit.tcpMillis();
         try (Socket plain = new Socket()) {
-            plain.connect(address, timeoutMillis);
-            plain.setSoTimeout(timeoutMillis);
+            plain.connect(address, millis);
+            millis = limit.millis();
+            plain.setSoTimeout(millis);
+            plain.setTcpNoDelay(true);
             TlsCredentials tls = security.tls();
             if (tls == null) {
                 return converse(plain, greeting, null);
@@ -70,8 +94,15 @@ public final class ClusterEnquiry {
             try (SSLSocket secured = tls.connect(plain)) {
                 return converse(secured, greeting, TlsCredentials.names(secured.getSession()));
             }
-        } catch (SSLException e) {
-            throw new IOException(TlsCredentials.words(e, security.tls()), e);
+        } catch (IOException e) {
+            limit.failed(startNanos);
+            if (e instanceof SocketTimeoutException || e.getCause() instanceof SocketTimeoutException) {
+                throw new IOException(ConnectLimit.timedOut(millis), e);
+            }
+            String words = e instanceof SSLException
+                    ? TlsCredentials.words(e, security.tls())
+                    : String.valueOf(e.getMessage());
+            throw new IOException(TlsCredentials.isHangUp(e) ? limit.whyClosed(startNanos, words) : words, e);
         } catch (GreetingException e) {
             throw new IOException(e.getMessage(), e);
         }

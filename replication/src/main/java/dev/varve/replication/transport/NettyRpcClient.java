@@ -133,7 +133,7 @@ public final class NettyRpcClient implements RpcClient {
             // The link enforces the timeout. This longer one only ends the wait if the event loop is gone.
             return answer.get(timeoutMillis + 1000, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new InvokeTimeoutException("no answer from " + endpoint.getIp() + " in " + timeoutMillis + " ms");
+            throw new InvokeTimeoutException("the call timed out: no answer from " + endpoint.getIp());
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RemotingException failure) {
                 throw failure;

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Accepts calls from other nodes and passes them to JRaft's processors. It is bound when its transport starts and
@@ -39,6 +40,10 @@ public final class NettyRpcServer implements RpcServer {
 
     private final RaftTransport transport;
     private final InetSocketAddress listen;
+
+    /** One limit for all callers, because a caller is unknown until it has met the limit. */
+    private final ConnectLimit connectLimit;
+
     private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
     private final List<ConnectionClosedEventListener> closedListeners = new CopyOnWriteArrayList<>();
     private volatile @Nullable Channel channel;
@@ -66,6 +71,7 @@ public final class NettyRpcServer implements RpcServer {
     NettyRpcServer(RaftTransport transport, InetSocketAddress listen) {
         this.transport = transport;
         this.listen = listen;
+        this.connectLimit = new ConnectLimit(transport.options().connectMillis(), transport.ticker());
     }
 
     void bind() throws IOException {
@@ -125,6 +131,10 @@ public final class NettyRpcServer implements RpcServer {
         return transport;
     }
 
+    ConnectLimit limit() {
+        return connectLimit;
+    }
+
     @Nullable
     RpcProcessor<?> processor(Class<?> message) {
         return processors.get(message.getName());
@@ -142,20 +152,26 @@ public final class NettyRpcServer implements RpcServer {
         }
     }
 
-    /**
-     * Logs why this node closes a connection. A refused node tries again several times a second, so the same reason is
-     * logged at most every ten seconds.
-     */
+    /** Logs why this node refuses a caller. */
     void refused(Channel connection, String words) {
+        log(Level.WARN, "refused", connection, words);
+    }
+
+    /** Logs why this node stops waiting for a caller. That is normal on a busy machine. */
+    void abandoned(Channel connection, String words) {
+        log(Level.INFO, "closed", connection, words);
+    }
+
+    /** A caller tries again several times a second, so the same reason is logged at most every ten seconds. */
+    private void log(Level level, String action, Channel connection, String words) {
         String host = String.valueOf(connection.remoteAddress()).replaceFirst(":[0-9]+$", "");
         long now = transport.ticker().nanos();
-        if (words.equals(loggedRefusal) && now - loggedNanos < LOG_AGAIN_NANOS) {
-            logger.debug("refused a connection from {}: {}", host, words);
-            return;
+        boolean repeated = words.equals(loggedRefusal) && now - loggedNanos < LOG_AGAIN_NANOS;
+        if (!repeated) {
+            loggedRefusal = words;
+            loggedNanos = now;
         }
-        loggedRefusal = words;
-        loggedNanos = now;
-        logger.warn("refused a connection from {}: {}", host, words);
+        logger.atLevel(repeated ? Level.DEBUG : level).log("{} a connection from {}: {}", action, host, words);
     }
 
     private void later(Runnable task) {

@@ -9,6 +9,7 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.EventLoop;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.WriteBufferWaterMark;
@@ -55,6 +56,7 @@ final class PeerLink {
     private final RaftTransport transport;
     private final EventLoop loop;
     private final String peer;
+    private final ConnectLimit limit;
     private final AtomicInteger reserved = new AtomicInteger();
 
     /** The connection, once both sides have identified themselves. Read from any thread. */
@@ -95,6 +97,7 @@ final class PeerLink {
         this.transport = transport;
         this.loop = transport.loop();
         this.peer = peer;
+        this.limit = new ConnectLimit(transport.options().connectMillis(), transport.ticker());
         this.retryNanos = transport.ticker().nanos();
     }
 
@@ -106,11 +109,11 @@ final class PeerLink {
 
     /** Reserves room for a call. May be called from any thread. */
     void reserve() throws NotSentException {
-        int limit = transport.options().maxCallsInFlight();
-        if (reserved.incrementAndGet() > limit) {
+        int most = transport.options().maxCallsInFlight();
+        if (reserved.incrementAndGet() > most) {
             release();
             throw new NotSentException(
-                    limit + " calls to " + peer + " wait for an answer, which is the limit (maxCallsInFlight)");
+                    most + " calls to " + peer + " wait for an answer, which is the limit (maxCallsInFlight)");
         }
     }
 
@@ -212,36 +215,37 @@ final class PeerLink {
         connecting = true;
         attemptNanos = transport.ticker().nanos();
         attemptAddress = address;
-        ChannelFuture attempt = bootstrap().connect(address);
+        int tcpMillis = limit.tcpMillis();
+        ChannelFuture attempt = bootstrap(tcpMillis).connect(address);
         current = attempt.channel();
         attempt.addListener(done -> {
-            if (!done.isSuccess()) {
-                Throwable cause = done.cause();
+            Throwable cause = done.cause();
+            if (cause instanceof ConnectTimeoutException) {
+                lost(attempt.channel(), ConnectLimit.timedOut(tcpMillis));
+            } else if (!done.isSuccess()) {
                 lost(attempt.channel(), cause == null ? "cancelled" : String.valueOf(cause.getMessage()));
             }
         });
-        var _ = loop.schedule(
-                () -> giveUp(attempt.channel()), transport.options().connectMillis(), TimeUnit.MILLISECONDS);
+        int millis = limit.millis();
+        var _ = loop.schedule(() -> giveUp(attempt.channel(), millis), millis, TimeUnit.MILLISECONDS);
         return true;
     }
 
-    private void giveUp(Channel attempt) {
+    private void giveUp(Channel attempt, int millis) {
         if (connecting && attempt.equals(current)) {
-            lost(attempt, "no connection in " + transport.options().connectMillis() + " ms");
-            var _ = attempt.close();
+            lost(attempt, ConnectLimit.timedOut(millis));
+            TlsCredentials.abort(attempt);
         }
     }
 
-    private Bootstrap bootstrap() {
+    private Bootstrap bootstrap(int tcpMillis) {
         int pending = transport.options().maxPendingBytes();
         return new Bootstrap()
                 .group(loop)
                 .channel(NioSocketChannel.class)
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.SO_KEEPALIVE, true)
-                .option(
-                        ChannelOption.CONNECT_TIMEOUT_MILLIS,
-                        transport.options().connectMillis())
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, tcpMillis)
                 .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(pending / 2, pending))
                 .handler(new ChannelInitializer<SocketChannel>() {
                     @Override
@@ -336,13 +340,18 @@ final class PeerLink {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            lost(context.channel(), greeting.answer() == null ? CallerGreeting.SILENT : "the connection was closed");
+            lost(
+                    context.channel(),
+                    greeting.answer() == null
+                            ? limit.whyClosed(attemptNanos, CallerGreeting.SILENT)
+                            : "the connection was closed");
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             String words = TlsCredentials.words(cause, transport.security().tls());
-            end(context, words == null ? cause.toString() : words);
+            boolean hungUp = greeting.answer() == null && TlsCredentials.isHangUp(cause);
+            end(context, hungUp ? limit.whyClosed(attemptNanos, words) : words);
         }
     }
 
@@ -410,6 +419,7 @@ final class PeerLink {
         InetSocketAddress tried = attemptAddress;
         if (connecting && tried != null) {
             transport.addresses().unreachable(peer, tried);
+            limit.failed(attemptNanos);
             long now = transport.ticker().nanos();
             retryNanos = now + RETRY_NANOS;
             silent = now - attemptNanos
@@ -441,7 +451,7 @@ final class PeerLink {
         }
         // While there is no connection, the calls have not been sent.
         boolean sent = live != null;
-        String words = sent ? "no answer from " + peer + " in time" : "no connection to " + peer + " in time";
+        String words = "the call timed out: " + (sent ? "no answer from " : "no connection to ") + peer;
         late.forEach(
                 call -> finish(call, null, sent ? new InvokeTimeoutException(words) : new NotSentException(words)));
         if (sent && !late.isEmpty() && now - heardNanos >= SILENCE_NANOS) {
@@ -457,7 +467,9 @@ final class PeerLink {
     private void replaceSilent() {
         Channel channel = current;
         if (channel != null) {
-            lost(channel, "nothing was received for " + TimeUnit.NANOSECONDS.toMillis(SILENCE_NANOS) + " ms");
+            lost(
+                    channel,
+                    "it timed out: nothing was received for " + TimeUnit.NANOSECONDS.toMillis(SILENCE_NANOS) + " ms");
             var _ = channel.close();
         }
     }

@@ -55,6 +55,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     /** Size of the requests in progress. */
     private long inProgressBytes;
 
+    private final long acceptedNanos;
     private boolean flushing;
     private boolean ended;
 
@@ -63,6 +64,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         this.transport = server.transport();
         this.channel = channel;
         this.decoder = decoder;
+        this.acceptedNanos = transport.ticker().nanos();
         this.greeting = new CalleeGreeting(transport.identity(), transport.security());
         this.ordered = new DefaultEventExecutor(new DefaultThreadFactory(
                 "varve-raft-append-" + transport.identity().node(), true));
@@ -70,8 +72,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     @Override
     public void channelActive(ChannelHandlerContext context) {
-        var _ = context.executor()
-                .schedule(this::requireHello, transport.options().connectMillis(), TimeUnit.MILLISECONDS);
+        int millis = server.limit().millis();
+        var _ = context.executor().schedule(() -> requireHello(millis), millis, TimeUnit.MILLISECONDS);
     }
 
     /** Returns whether the peer has not proven its identity yet. */
@@ -79,10 +81,11 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         return claimed == null;
     }
 
-    private void requireHello() {
+    private void requireHello(int millis) {
         if (claimed == null && !ended) {
-            server.refused(channel, "the caller did not identify itself in time");
-            end();
+            server.abandoned(channel, ConnectLimit.timedOut(millis));
+            end(false);
+            TlsCredentials.abort(channel);
         }
     }
 
@@ -321,9 +324,12 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        if (peer == null) {
-            String words = TlsCredentials.words(cause, transport.security().tls());
-            server.refused(channel, words == null ? cause.toString() : words);
+        if (ended || TlsCredentials.isHangUp(cause)) {
+            // The caller gave up, stopped or was killed. Its own log has the reason.
+            logger.debug("the connection from {} has ended", channel.remoteAddress(), cause);
+        } else if (peer == null) {
+            server.refused(
+                    channel, TlsCredentials.words(cause, transport.security().tls()));
         } else {
             logger.warn("closed the connection from {} ({}): {}", channel.remoteAddress(), peer, cause.toString());
         }
@@ -348,6 +354,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         if (!ended) {
             ended = true;
             server.ending(this);
+            if (claimed == null) {
+                server.limit().failed(acceptedNanos);
+            }
             String known = peer;
             if (known != null) {
                 transport.disconnected(known);

@@ -6,6 +6,7 @@ import dev.varve.replication.tls.CertificateChain;
 import dev.varve.replication.tls.TestHandshake;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.JdkSslContext;
@@ -14,8 +15,10 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.channels.ClosedChannelException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateExpiredException;
@@ -27,6 +30,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 import javax.naming.ldap.Rdn;
@@ -45,6 +49,11 @@ public final class TlsCredentials {
 
     private static final String PROTOCOL = "TLSv1.3";
     private static final int DNS_NAME = 2;
+
+    /** The JDK has no exception types for TLS alerts and for failed writes. Only its messages tell them apart. */
+    private static final Pattern HANG_UP = Pattern.compile("close_notify|user_canceled|Broken pipe|Connection reset");
+
+    private static final Pattern ABOUT_CERTIFICATES = Pattern.compile("(?i)certifica|unknown_ca|PKIX|signature");
 
     private final String node;
     private volatile Contexts contexts;
@@ -140,7 +149,35 @@ public final class TlsCredentials {
 
     /** Returns the TLS handler for a connection that this node makes or accepts. */
     SslHandler handler(ByteBufAllocator allocator, boolean calls) {
-        return (calls ? contexts.caller() : contexts.callee()).newHandler(allocator);
+        SslHandler handler = (calls ? contexts.caller() : contexts.callee()).newHandler(allocator);
+        handler.setHandshakeTimeoutMillis(0); // The ConnectLimit covers the handshake.
+        return handler;
+    }
+
+    /**
+     * Closes a connection without a TLS alert. In the middle of a handshake the peer may be unable to decrypt an alert,
+     * and would report a fault of TLS.
+     */
+    static void abort(Channel channel) {
+        ChannelHandlerContext tls = channel.pipeline().context(SslHandler.class);
+        var _ = tls == null ? channel.close() : tls.close();
+    }
+
+    /** Returns whether a failure only says that the peer closed or reset the connection. */
+    static boolean isHangUp(Throwable failure) {
+        for (Throwable each = failure; each != null; each = each.getCause()) {
+            if (each instanceof ClosedChannelException
+                    || each instanceof SocketException
+                    || each instanceof EOFException
+                    || (each instanceof IOException && mentions(each, HANG_UP))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean mentions(Throwable failure, Pattern words) {
+        return words.matcher(String.valueOf(failure.getMessage())).find();
     }
 
     /**
@@ -204,11 +241,11 @@ public final class TlsCredentials {
     }
 
     /**
-     * Explains the failure of a connection. Returns null if the cause is not TLS.
+     * Explains the failure of a connection.
      *
      * @param own the credentials of this node, or null if it has none
      */
-    static @Nullable String words(Throwable failure, @Nullable TlsCredentials own) {
+    static String words(Throwable failure, @Nullable TlsCredentials own) {
         Throwable cause =
                 failure instanceof DecoderException && failure.getCause() != null ? failure.getCause() : failure;
         if (cause instanceof NotSslRecordException) {
@@ -230,14 +267,16 @@ public final class TlsCredentials {
                     own.contexts.chain().checkDates();
                 }
             } catch (IOException e) {
-                return e.getMessage();
+                return String.valueOf(e.getMessage());
             }
-            return "the TLS handshake failed: " + cause.getMessage()
-                    + ": do both nodes have a --raft-tls-cert signed by an authority of --raft-tls-ca?";
+            String failed = "the TLS handshake failed: " + cause.getMessage();
+            return mentions(cause, ABOUT_CERTIFICATES)
+                    ? failed + ": do both nodes have a --raft-tls-cert signed by an authority of --raft-tls-ca?"
+                    : failed;
         }
         if (cause instanceof ClosedChannelException) {
             return "the peer ended the TLS handshake: give --raft-tls-cert to all nodes, or to none";
         }
-        return null;
+        return cause.toString();
     }
 }

@@ -11,8 +11,8 @@ package dev.varve.replication.transport;
  *     connected, and the node does not read from the connection. It also does not read while requests of this total
  *     size are in progress. Default: 64 MiB
  * @param maxConnections the number of incoming connections. Further ones are closed at once. Default: 256
- * @param connectMillis the time limit for a connection, including the handshake in which both sides identify
- *     themselves. Default: 1,000
+ * @param connectMillis the first time limit for a connection, including the handshake in which both sides identify
+ *     themselves. It doubles with each timeout, up to 16 s. Default: 1,000
  */
 public record TransportOptions(
         int maxFrameBytes, int maxCallsInFlight, int maxPendingBytes, int maxConnections, int connectMillis) {

@@ -43,7 +43,7 @@ public final class Peers implements Closeable {
         return start(identity, TransportSecurity.none(), PATIENT, Ticker.system());
     }
 
-    private RaftTransport start(String node, TransportSecurity security, TransportOptions options, Ticker ticker)
+    RaftTransport start(String node, TransportSecurity security, TransportOptions options, Ticker ticker)
             throws IOException {
         return start(new TransportIdentity(CLUSTER, node), security, options, ticker);
     }

@@ -202,7 +202,7 @@ class RaftTransportTest {
 
             assertThatThrownBy(() -> Peers.call(client, "b", 1, LONG_MILLIS))
                     .isInstanceOf(RemotingException.class)
-                    .hasMessageContaining("no connection in 200 ms");
+                    .hasMessageContaining("timed out after 200 ms");
             assertThatThrownBy(() -> Peers.call(client, "b", 1, LONG_MILLIS))
                     .as("for a while the next call does not even try")
                     .hasMessageContaining("there is no connection to b");

@@ -64,7 +64,7 @@ class TransportSecurityTest {
 
     private static String ask(RaftTransport b, TransportSecurity ofA) {
         try {
-            return ClusterEnquiry.cluster("a", "b", b.address(), ofA, (int) PATIENCE_MILLIS);
+            return ClusterEnquiry.once("a", ofA).cluster("b", b.address());
         } catch (IOException e) {
             return String.valueOf(e.getMessage());
         }
