@@ -151,6 +151,21 @@ class LinuxFileTest {
         }
     }
 
+    /**
+     * Reads a piece of each 64 KiB part of the file, and waits until one part is in memory as a whole. One read is not
+     * enough: if the disk delivers a page while the file still asks whether it is in memory, nothing more is read.
+     */
+    private void readAndAwaitSurroundings(LinuxFile file) throws Exception {
+        int part = 16;
+        for (int end = part; end <= PAGES; end += part) {
+            read(file, (end - 1) * PAGE);
+        }
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        for (int from = 0; kept(from, from + part, 1) < part; from = (from + part) % PAGES) {
+            assertThat(System.nanoTime()).as("a whole part is in memory").isLessThan(deadline);
+        }
+    }
+
     @Test
     void whatIsReadSeldomIsKeptIfItIsReadAgain() throws Exception {
         assumeTheSystemCanReadWithoutKeeping();
@@ -208,8 +223,7 @@ class LinuxFileTest {
     void whatIsReadFrequentlyComesWithWhatStandsAroundIt() throws Exception {
         try (LinuxFile file = open(0, new AtomicLong(contents.length))) {
             file.expectFrequentReads();
-            read(file, 31 * PAGE);
-            awaitPages(16, 32);
+            readAndAwaitSurroundings(file);
         }
     }
 
@@ -218,8 +232,7 @@ class LinuxFileTest {
         AtomicLong fitting = new AtomicLong(contents.length);
         try (LinuxFile file = open(0, fitting)) {
             file.expectPiecewiseReads();
-            read(file, 31 * PAGE);
-            awaitPages(16, 32);
+            readAndAwaitSurroundings(file);
             assertThat(fitting).hasValue(0);
             try (LinuxFile second = open(0, fitting)) {
                 second.expectPiecewiseReads();
