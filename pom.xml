@@ -47,6 +47,7 @@
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
          whose tests look for races leave this empty, since the optimizing compiler shows more of them. -->
     <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</varve.test.compiler>
+    <varve.errorprone>-Xplugin:ErrorProne -Xep:ArrayRecordComponent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</varve.errorprone>
     <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
     <excludedGroups>proof</excludedGroups>
     <varve.proofs>false</varve.proofs>
@@ -556,7 +557,7 @@
       </build>
     </profile>
     <profile>
-      <!-- The normal build: every warning is an error, Error Prone and NullAway look at every class. -->
+      <!-- The normal build: every warning is an error, and Error Prone and NullAway check the product. -->
       <id>checked</id>
       <activation>
         <property>
@@ -590,7 +591,6 @@
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>-Xplugin:ErrorProne -Xep:ArrayRecordComponent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
@@ -603,6 +603,16 @@
                   <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
                 </compilerArgs>
               </configuration>
+              <executions>
+                <execution>
+                  <id>default-compile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <arg>${varve.errorprone}</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
             </plugin>
           </plugins>
         </pluginManagement>
@@ -677,16 +687,46 @@
       </modules>
     </profile>
     <profile>
-      <!-- Every test of every module, with all its seeds. -Dtest turns this on, so that a named test always runs. -->
+      <!-- Everything: every test of every module, with all its seeds. Error Prone and NullAway check the tests too. -->
       <id>proofs</id>
+      <modules>
+        <module>bench</module>
+      </modules>
+      <properties>
+        <excludedGroups></excludedGroups>
+        <varve.proofs>true</varve.proofs>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <executions>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <!-- Always compile: an ordinary build may have left classes that Error Prone has not checked. -->
+                    <staleMillis>-2000000000</staleMillis>
+                    <compilerArgs combine.children="append">
+                      <arg>${varve.errorprone}</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+    <profile>
+      <!-- A test that -Dtest names runs with all its seeds, also if it is a proof. -->
+      <id>named-test</id>
       <activation>
         <property>
           <name>test</name>
         </property>
       </activation>
-      <modules>
-        <module>bench</module>
-      </modules>
       <properties>
         <excludedGroups></excludedGroups>
         <varve.proofs>true</varve.proofs>
