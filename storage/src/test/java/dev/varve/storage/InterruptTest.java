@@ -13,6 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -55,6 +56,7 @@ class InterruptTest {
     }
 
     @Test
+    @Tag("proof")
     void aStoreIsUnharmedByInterruptsOfThoseWhoUseIt() throws Exception {
         try (Store store = Store.open(directory, SMALL)) {
             List<Thread> threads = new ArrayList<>();

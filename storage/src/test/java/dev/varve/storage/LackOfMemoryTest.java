@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What happens where the JVM has no memory outside the heap for a large record. */
+@Tag("proof")
 class LackOfMemoryTest {
 
     /** Writes small values around a large one. */

@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.random.RandomGenerator;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -129,6 +130,7 @@ class StoreTest {
     }
 
     @Test
+    @Tag("proof")
     void manyValuesOfAllSizesAreReadBackThroughTablesAndTheLogInBothOrders() {
         Random random = new Random(7);
         NavigableMap<String, byte[]> model = new TreeMap<>();

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -29,6 +30,7 @@ import picocli.CommandLine;
  * damage is found, reported, and repaired automatically from the other nodes. {@code -Dvarve.cluster.flips=200} runs
  * more attempts.
  */
+@Tag("proof")
 class BitFlipTest {
 
     private static final int FLIPS = Integer.getInteger("varve.cluster.flips", 4);

@@ -25,6 +25,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * writing. {@code -Dvarve.catchup.mebibytes=2048} makes it so much that is written meanwhile; it prints how long the
  * others' puts took before and while the node was brought up to date.
  */
+@Tag("proof")
 class CatchUpTest {
 
     private static final int MEBIBYTES = Integer.getInteger("varve.catchup.mebibytes", 24);

@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * turn, each disk is replaced, it shrinks, two disks fill up, and in the end one node is left. No acknowledged write is
  * lost, and after each step every node is soon ready.
  */
+@Tag("proof")
 class ChangingClusterTest {
 
     private static final int MEBIBYTES = Integer.getInteger("varve.changing.mebibytes", 4);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.client.NotFoundException;
 import dev.varve.client.VarveClient;
+import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,12 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class ClusterTest {
 
-    private static final int KILLS = Integer.getInteger("varve.cluster.kills", 2);
+    private static final int KILLS = Integer.getInteger("varve.cluster.kills", Seeds.count(2));
     private static final boolean REPORT = System.getProperty("varve.cluster.report") != null;
     private static final int WRITERS = 6;
     private static final int WRITES_BETWEEN_KILLS = 300;
 
     @Test
+    @Tag("proof")
     void everyNodeTakesEveryRequest(@TempDir Path directory) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
             String leader = cluster.awaitLeader(null);
@@ -117,6 +120,7 @@ class ClusterTest {
     }
 
     @Test
+    @Tag("proof")
     void aNodeThatWasAwayOrWipedCatchesUp(@TempDir Path directory) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
             String leader = cluster.awaitLeader(null);
@@ -143,6 +147,7 @@ class ClusterTest {
     }
 
     @Test
+    @Tag("proof")
     void aLeaderThatFrozeGivesNoStaleReadWhenItWakes(@TempDir Path directory) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
             for (int round = 0; round < 3; round++) {
@@ -182,6 +187,7 @@ class ClusterTest {
     }
 
     @Test
+    @Tag("proof")
     void aNodeIsToldThatTheDirectoryIsNotItsOwn(@TempDir Path directory) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
             cluster.node("n3").kill();

@@ -15,10 +15,12 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The cluster for one machine, as the README shows it. */
+@Tag("proof")
 class DevClusterTest {
 
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");

@@ -12,12 +12,14 @@ import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A program and a server can take turns with one directory. */
 @Timeout(120)
+@Tag("proof")
 class EmbeddedStoreTest {
 
     private static final byte[] HITS = "hits".getBytes(UTF_8);

@@ -9,6 +9,7 @@ import dev.varve.client.VarveClient;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Every fdatasync of a server under load begins to fail; {@code strace} does that. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("proof")
 class FailingDiskTest {
 
     private static final int WRITERS = 8;

@@ -21,6 +21,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * of the process.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("proof")
 class FlatHeapTest {
 
     private static final int MEBIBYTES = Integer.getInteger("varve.heap.mebibytes", 200);

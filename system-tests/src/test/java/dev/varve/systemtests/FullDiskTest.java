@@ -16,6 +16,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The disk of a server becomes full, and later larger: a small file system in memory. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("proof")
 class FullDiskTest {
 
     private static final int VALUE_BYTES = 256 << 10;

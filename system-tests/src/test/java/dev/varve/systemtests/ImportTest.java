@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The sources of the JDK, imported through a server that is killed on the way, come out as they went in. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("proof")
 class ImportTest {
 
     private static final Path SOURCES = Program.javaHome().resolve("lib/src.zip");

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * One Java client increments a counter many times, while leaders are killed. Each increment must count once, and have a
  * result of its own. {@code -Dvarve.increments=100000} makes more, over 50 deaths.
  */
+@Tag("proof")
 class IncrementsTest {
 
     private static final int INCREMENTS = Integer.getInteger("varve.increments", 1_000);

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.VarveClient;
+import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class KillTest {
 
-    private static final int KILLS = Integer.getInteger("varve.kills", 20);
+    private static final int KILLS = Integer.getInteger("varve.kills", Seeds.count(20));
 
     /** A new store after so many kills, since reopening all old data is not what takes the time here. */
     private static final int KILLS_OF_A_STORE = 20;

@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * clients also increment one counter: each increment gets a sum of its own, and the last sum is their number.
  * {@code -Dvarve.retries=100000} makes more of both.
  */
+@Tag("proof")
 class RetryTest {
 
     private static final int RETRIES = Integer.getInteger("varve.retries", 200);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.VarveClient;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code strace} makes each sync of a leader take a second longer: another node leads, and the cluster writes on at its
  * usual pace.
  */
+@Tag("proof")
 class SlowDiskTest {
 
     private static final int WRITES = 200;

@@ -12,6 +12,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A server is filled, killed with SIGKILL and started again: how long from the start of its process to the first
  * answer? With {@code -Dvarve.startup.keys=1000000} it is started by the launcher, and the answer must come in time.
  */
+@Tag("proof")
 class StartupTest {
 
     /** Null in an ordinary build, which measures but demands nothing. */

@@ -7,8 +7,16 @@ import java.util.stream.LongStream;
 /**
  * The seeds of a random test. By default a test runs a few fixed seeds, so that builds are repeatable.
  * {@code -Dvarve.seeds=N} runs N new seeds, and {@code -Dvarve.seed=S} runs only this one.
+ *
+ * <p>{@link #count} and {@link #stride} give a long test two sizes. The full size runs if the property
+ * {@code varve.proofs} is true. Maven sets it for {@code -Pproofs} and {@code -Dtest}.
  */
 public final class Seeds {
+
+    private static final boolean PROOFS = Boolean.getBoolean("varve.proofs");
+
+    /** A prime, so that a stride does not meet the same step of a short cycle each time. */
+    private static final int PART = 17;
 
     /** The part of a test that runs with each seed. */
     @FunctionalInterface
@@ -18,12 +26,22 @@ public final class Seeds {
 
     private Seeds() {}
 
+    /** Returns how many seeds or inputs to try: all of them in a proof, and a part in an ordinary build. */
+    public static int count(int all) {
+        return PROOFS ? all : Math.ceilDiv(all, PART);
+    }
+
+    /** Returns n for a test that fails or crashes at every n-th call: 1 in a proof, or {@code -Dvarve.stride}. */
+    public static int stride() {
+        return Integer.getInteger("varve.stride", PROOFS ? 1 : PART);
+    }
+
     /**
      * Runs a test with each seed. If one fails, the message contains the command that repeats it.
      *
      * @param test the class of the test, for that command
      * @param method the method of the test
-     * @param usual the number of seeds in an ordinary build
+     * @param usual the number of seeds if no property chooses them
      */
     public static void forEach(Class<?> test, String method, int usual, Body body) {
         Long only = Long.getLong("varve.seed");

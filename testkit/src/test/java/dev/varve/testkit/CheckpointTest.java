@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -217,6 +218,7 @@ class CheckpointTest {
     private record Image(String call, SimulatedDisk disk) {}
 
     @Test
+    @Tag("proof")
     void aCopyIsThereAsAWholeOrNotAtAllWhereverTheMachineStops() {
         SimulatedEnvironment machine = SimulatedEnvironment.create(6);
         ModelStore model = new ModelStore();
@@ -271,6 +273,7 @@ class CheckpointTest {
     }
 
     @Test
+    @Tag("proof")
     void whicheverCallFailsThereIsNoCopyOrAWholeOneAndTheStoreIsUnharmed() {
         int calls = callsOfCopies();
         assertThat(calls).isGreaterThan(30);

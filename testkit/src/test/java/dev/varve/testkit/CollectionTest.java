@@ -19,6 +19,7 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -102,6 +103,7 @@ class CollectionTest {
     }
 
     @Test
+    @Tag("proof")
     void writersOfNewKeysAreNotSlowedForSpace() throws Exception {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
             byte[] value = new byte[VALUE_BYTES];
@@ -114,6 +116,7 @@ class CollectionTest {
     }
 
     @Test
+    @Tag("proof")
     void writersAreSlowedRatherThanThatTheFilesGrow() throws Exception {
         // Who is slowed waits in truth, and for so much longer that merges keep up however busy the machine is with
         // other things.

@@ -12,11 +12,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What a store compresses with can be chosen, and chosen anew each time that it is opened. */
 @Timeout(120)
+@Tag("proof")
 class CompressionTest {
 
     private static final StoreOptions OPTIONS = StoreOptions.defaults()

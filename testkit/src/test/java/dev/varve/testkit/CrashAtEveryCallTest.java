@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -46,7 +47,9 @@ class CrashAtEveryCallTest {
     void nothingAcknowledgedIsLostWhereverTheProcessIsKilled() {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
         Scenario scenario = new Scenario(machine);
-        for (Image image : images(scenario, machine)) {
+        List<Image> images = images(scenario, machine);
+        for (int i = 0; i < images.size(); i += Seeds.stride()) {
+            Image image = images.get(i);
             attempt(
                     "killed before call " + image.call(),
                     () -> Scenario.check(image.disk().copy(), scenario.model(), image.accepted()));
@@ -60,7 +63,7 @@ class CrashAtEveryCallTest {
         CrashMode[] modes = CrashMode.values();
         List<Image> images = images(scenario, machine);
         assertThat(images).as("the scenario is long enough").hasSizeGreaterThan(150);
-        for (int i = 0; i < images.size(); i++) {
+        for (int i = 0; i < images.size(); i += Seeds.stride()) {
             Image image = images.get(i);
             for (int j = 0; j < Math.max(2, OUTCOMES * modes.length); j++) {
                 CrashMode mode = modes[(i + j) % modes.length];
@@ -76,6 +79,7 @@ class CrashAtEveryCallTest {
 
     /** Each of them takes a segment of its own, and the spare that is too small for it is removed. */
     @Test
+    @Tag("proof")
     void nothingDurableIsLostWhereverThePowerIsCutWhileLargeRecordsAreWritten() {
         SimulatedEnvironment machine = SimulatedEnvironment.create(4);
         ModelStore model = new ModelStore();

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DamageTest {
 
     /** How many bits are flipped, one at a time; of an open store a fifth of that. */
-    private static final int FLIPS = Integer.getInteger("varve.flips", 500);
+    private static final int FLIPS = Integer.getInteger("varve.flips", Seeds.count(500));
 
     /** Writes since the last one before which the log was forced: nothing proves that they had been durable. */
     private static final int UNPROVEN = 2;
@@ -194,7 +194,7 @@ class DamageTest {
     @EnumSource
     void aDamagedFileIsNeverServed(Ending ending) {
         Fixture fixture = fixture(ending);
-        Seeds.forEach(DamageTest.class, "aDamagedFileIsNeverServed", 300, seed -> {
+        Seeds.forEach(DamageTest.class, "aDamagedFileIsNeverServed", Seeds.count(300), seed -> {
             RandomGenerator random = Seeds.random(seed);
             SimulatedDisk disk = fixture.disk().copy();
             Path path = fixture.path(random);
@@ -223,7 +223,7 @@ class DamageTest {
     @EnumSource
     void swappedBlocksAreNeverServed(Ending ending) {
         Fixture fixture = fixture(ending);
-        Seeds.forEach(DamageTest.class, "swappedBlocksAreNeverServed", 300, seed -> {
+        Seeds.forEach(DamageTest.class, "swappedBlocksAreNeverServed", Seeds.count(300), seed -> {
             RandomGenerator random = Seeds.random(seed);
             SimulatedDisk disk = fixture.disk().copy();
             int blockBytes = random.nextBoolean() ? 512 : 4096;
@@ -282,7 +282,7 @@ class DamageTest {
     @EnumSource
     void aTruncatedFileIsNoticed(Ending ending) {
         Fixture fixture = fixture(ending);
-        Seeds.forEach(DamageTest.class, "aTruncatedFileIsNoticed", 200, seed -> {
+        Seeds.forEach(DamageTest.class, "aTruncatedFileIsNoticed", Seeds.count(200), seed -> {
             RandomGenerator random = Seeds.random(seed);
             SimulatedDisk disk = fixture.disk().copy();
             Path path = fixture.path(random);

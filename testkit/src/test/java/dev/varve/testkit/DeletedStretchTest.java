@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -103,6 +104,7 @@ class DeletedStretchTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("proof")
     void theFirstKeyBehindManyDeletedOnesIsFoundByFewStepsWhileAnOlderReaderNeedsThem(Sequence sequence) {
         try (CheckedStore checked = CheckedStore.open(machine, OPTIONS)) {
             Store store = checked.store();

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import java.time.Duration;
 import java.util.Set;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -15,7 +17,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class FailureOfEveryCallTest {
 
-    private static final int STRIDE = Integer.getInteger("varve.stride", 1);
+    private static final int STRIDE = Seeds.stride();
     private static final Duration LONGEST = Duration.ofSeconds(60);
 
     enum Failure {
@@ -50,6 +52,7 @@ class FailureOfEveryCallTest {
 
     @ParameterizedTest
     @EnumSource
+    @Execution(ExecutionMode.CONCURRENT)
     void nothingAcknowledgedIsLostWhicheverCallFails(Failure failure) {
         int calls = calls();
         assertThat(calls).as("the scenario is long enough").isGreaterThan(150);

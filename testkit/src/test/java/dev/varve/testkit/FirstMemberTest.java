@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -156,6 +157,7 @@ class FirstMemberTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("proof")
     void whereverTheMachineStopsItGoesOnAtTheNextStart(boolean flushed) {
         SimulatedFileSystem files = disk(flushed);
         List<SimulatedDisk> images = new ArrayList<>();

@@ -17,11 +17,13 @@ import dev.varve.storage.format.UnsupportedVersionException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import org.junit.jupiter.api.Tag;
 
 /**
  * Coverage-guided fuzzing of the readers. A build only runs the inputs that are kept beside the tests; with
  * {@code JAZZER_FUZZ=1} in the environment one target is fuzzed.
  */
+@Tag("proof")
 class FormatFuzzTargets {
 
     private static final FileName NAME = new FileName(FileKind.LOG, 7);

@@ -37,7 +37,7 @@ class FormatFuzzTest {
 
     private static final long SEGMENT = 0x1234_5678_0000_0001L;
     private static final int BASE = 4_096;
-    private static final int TRIES = Integer.getInteger("varve.tries", 200_000);
+    private static final int TRIES = Integer.getInteger("varve.tries", Seeds.count(200_000));
 
     private final RandomGenerator random = Seeds.random(Long.getLong("varve.seed", 1));
     private final Mutator mutator = new Mutator(random);

@@ -15,11 +15,13 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A store from which nearly everything was deleted gives its large log segments back when nobody writes. */
 @Timeout(120)
+@Tag("proof")
 class IdleShrinkTest {
 
     private static final StoreOptions OPTIONS =

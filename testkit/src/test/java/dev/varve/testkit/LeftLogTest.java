@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -125,6 +126,7 @@ class LeftLogTest {
     }
 
     @Test
+    @Tag("proof")
     void theLogIsLeftBehindWhereverThatIsCutOff() throws IOException {
         List<SimulatedDisk> images = new ArrayList<>();
         try (MemberStore member = damaged()) {

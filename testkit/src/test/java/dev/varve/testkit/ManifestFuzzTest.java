@@ -55,7 +55,7 @@ class ManifestFuzzTest {
         FileName name = write();
         Path path = DIRECTORY.resolve(name.toString());
         byte[] valid = files.disk().bytes(path);
-        Seeds.forEach(ManifestFuzzTest.class, "aDamagedManifestIsNeverTakenForAnother", 3_000, seed -> {
+        Seeds.forEach(ManifestFuzzTest.class, "aDamagedManifestIsNeverTakenForAnother", Seeds.count(3_000), seed -> {
             RandomGenerator random = Seeds.random(seed);
             byte[] damaged = new Mutator(random).mutate(valid);
             if (random.nextInt(10) == 0) {

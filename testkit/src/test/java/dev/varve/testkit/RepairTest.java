@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.Test;
  */
 class RepairTest {
 
-    private static final int FLIPS = Integer.getInteger("varve.flips", 500) / 5;
+    private static final int FLIPS = Integer.getInteger("varve.flips", Seeds.count(500)) / 5;
 
     private record Fixture(SimulatedDisk disk, ModelStore model) {}
 
@@ -178,6 +179,7 @@ class RepairTest {
     }
 
     @Test
+    @Tag("proof")
     void whereverARepairIsCutOffNothingIsLostAndItCanBeDoneAgain() throws IOException {
         Fixture fixture = fixture();
         SimulatedDisk disk = fixture.disk().copy();
@@ -310,6 +312,7 @@ class RepairTest {
      * may not be there.
      */
     @Test
+    @Tag("proof")
     void whoReadsWhatIsOlderIsWaitedFor() throws IOException {
         Fixture fixture = fixture();
         SimulatedDisk disk = fixture.disk().copy();

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 /** Whatever bit is flipped in a file of an open store, the scrub finds it, unless nothing is stored there. */
 class ScrubTest {
 
-    private static final int FLIPS = Integer.getInteger("varve.flips", 500) / 5;
+    private static final int FLIPS = Integer.getInteger("varve.flips", Seeds.count(500)) / 5;
 
     private record Fixture(SimulatedDisk disk, ModelStore model) {}
 

@@ -28,6 +28,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -323,6 +324,7 @@ class ShippedCheckpointTest {
     }
 
     @Test
+    @Tag("proof")
     void whatWasFetchedSurvivesAPowerCutWhicheverCallHadFailed() throws Exception {
         SimulatedEnvironment simulated = SimulatedEnvironment.create(10);
         Environment machine = simulated.environment();
@@ -486,6 +488,7 @@ class ShippedCheckpointTest {
     private record Image(String call, SimulatedDisk disk) {}
 
     @Test
+    @Tag("proof")
     void theStoreIsThatOfBeforeOrTheNewOneWhereverTheMachineStops() throws Exception {
         Fetched fetched = Fetched.create(6);
         SimulatedFileSystem files = new SimulatedFileSystem(fetched.disk().copy());
@@ -513,6 +516,7 @@ class ShippedCheckpointTest {
     }
 
     @Test
+    @Tag("proof")
     void theStoreIsThatOfBeforeOrTheNewOneWhicheverCallFails() throws Exception {
         Fetched fetched = Fetched.create(7);
         int calls = 0;

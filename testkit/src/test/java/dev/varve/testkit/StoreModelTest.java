@@ -9,7 +9,7 @@ class StoreModelTest {
 
     @Test
     void aStoreBehavesAsItsModelThroughCrashes() {
-        Seeds.forEach(StoreModelTest.class, "aStoreBehavesAsItsModelThroughCrashes", 40, seed -> {
+        Seeds.forEach(StoreModelTest.class, "aStoreBehavesAsItsModelThroughCrashes", Seeds.count(40), seed -> {
             ModelRun run = new ModelRun(seed);
             run.run(OPERATIONS);
             if (Boolean.getBoolean("varve.verbose")) {

@@ -15,6 +15,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SlowDiskTest {
@@ -122,6 +123,7 @@ class SlowDiskTest {
     }
 
     @Test
+    @Tag("proof")
     void aLeaderWhoseDiskIsSlowIsFollowedByOneWithAFastDiskWhichStays() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String slow = cluster.awaitLeader(null);
@@ -144,6 +146,7 @@ class SlowDiskTest {
      * by both.
      */
     @Test
+    @Tag("proof")
     void aLeaderIsElectedByTheVoteOfASlowDisk() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String slow = cluster.awaitLeader(null);

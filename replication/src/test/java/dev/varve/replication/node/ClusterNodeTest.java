@@ -27,12 +27,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Nodes of a cluster in one process: how they answer repeated requests, and how they react to full, failing and slow
  * disks.
  */
+@Tag("proof")
 class ClusterNodeTest {
 
     private static final byte[] KEY = "k".getBytes(UTF_8);

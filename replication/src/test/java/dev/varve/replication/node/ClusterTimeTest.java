@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.Timeout;
  * {@code -Dvarve.clock.rounds=20} moves a wall clock more often, and then no key may end more than a second late.
  */
 @Timeout(180)
+@Tag("proof")
 class ClusterTimeTest {
 
     private static final byte[] KEY = "key".getBytes(UTF_8);

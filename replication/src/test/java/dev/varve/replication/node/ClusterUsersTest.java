@@ -42,11 +42,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** All nodes have the same users, and the leader decides by them. */
 @Timeout(120)
+@Tag("proof")
 class ClusterUsersTest {
 
     private static final Sender ADMIN = new Sender(User.ADMIN_SECRET, 0, 0);

@@ -20,11 +20,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Counters and keys with a deadline on the nodes of a cluster. */
 @Timeout(180)
+@Tag("proof")
 class ComputedChangesTest {
 
     private static final byte[] COUNTER = "counter".getBytes(UTF_8);

@@ -21,11 +21,13 @@ import dev.varve.testkit.SimulatedFileSystem;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The last node of a cluster founds a new one with its data. */
 @Timeout(180)
+@Tag("proof")
 class ForceNewClusterTest {
 
     private static final List<CrashMode> MODES = List.of(CrashMode.values());

@@ -9,8 +9,10 @@ import dev.varve.storage.StoreException.Kind;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.ExecutionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("proof")
 class FullDisksTest {
 
     /** Whether a command was committed; false if a disk is too full for it. */

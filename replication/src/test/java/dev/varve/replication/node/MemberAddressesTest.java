@@ -7,9 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Nodes that were told of some of the others only. */
+@Tag("proof")
 class MemberAddressesTest {
 
     private static void awaitMember(InProcessCluster cluster, String node) {

@@ -18,9 +18,11 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Who belongs to a cluster, and as what. */
+@Tag("proof")
 public class MembersTest {
 
     private static long soon() {

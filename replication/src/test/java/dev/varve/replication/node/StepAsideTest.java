@@ -16,9 +16,11 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When {@link ServedStore#stepAside} returns, the node follows another leader, if one can be elected. */
+@Tag("proof")
 class StepAsideTest {
 
     private static final byte[] KEY = "k".getBytes(UTF_8);

@@ -39,6 +39,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Three members with disks of their own and our transport between them. */
 @Timeout(300)
+@Tag("proof")
 class ReplicaNodeTest {
 
     private static final int KILLS = Integer.getInteger("varve.test.kills", 20);

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,6 +44,7 @@ class VarveLogStorageCrashTest {
 
     @ParameterizedTest
     @EnumSource(CrashMode.class)
+    @Tag("proof")
     void aPowerCutLosesNothingThatReturned(CrashMode mode) throws IOException {
         crashEverywhere((crashed, n) -> crashed.afterPowerCut(new Random(n), mode), 0.5);
     }

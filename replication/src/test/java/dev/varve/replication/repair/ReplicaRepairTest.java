@@ -21,9 +21,11 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Damage to the files of one node is repaired from the others by itself, and the replicas hold the same. */
+@Tag("proof")
 class ReplicaRepairTest {
 
     private static final int KEYS = 400;

@@ -39,12 +39,14 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
 /** Members that need entries that no log has any more. */
 @Timeout(180)
+@Tag("proof")
 class CatchUpTest {
 
     private static final int VALUE_BYTES = 16 << 10;

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class CollectionPickerTest {
@@ -254,6 +255,7 @@ class CollectionPickerTest {
     }
 
     @Test
+    @Tag("proof")
     void randomOverwritesOfHalfCompressibleValuesKeepTheirBounds() {
         int keys = 30_000;
         CollectionSimulation store = filled(keys, 620);
@@ -267,6 +269,7 @@ class CollectionPickerTest {
     }
 
     @Test
+    @Tag("proof")
     void randomOverwritesOfValuesThatCannotBeCompressedKeepTheSpaceBound() {
         int keys = 30_000;
         CollectionSimulation store = filled(keys, 1040);

@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -97,6 +98,7 @@ class MemtableTest {
     private @interface EachPrefix {}
 
     @EachPrefix
+    @Tag("proof")
     void entriesThatAreLinkedInTogetherComeToStandWhereOthersWould(String prefix, String usual) throws IOException {
         Random random = new Random(6);
         Memtable memtable = new Memtable(memory.fill((byte) -1), like(usual));

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Chaos for a while, or for {@code -Dvarve.chaos.minutes}, from {@code -Dvarve.seed}; or, with
  * {@code -Dvarve.chaos.history=FILE}, only the judgement of a history that an earlier run has kept.
  */
+@Tag("proof")
 class ChaosTest {
 
     private static final int SECONDS = 30;

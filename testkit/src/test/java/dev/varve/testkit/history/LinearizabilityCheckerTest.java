@@ -209,7 +209,8 @@ class LinearizabilityCheckerTest {
     @EnumSource
     void everyPlantedBugIsFoundAndNothingElse(ServedModel.Bug bug) {
         int[] counts = new int[2];
-        Seeds.forEach(getClass(), "everyPlantedBugIsFoundAndNothingElse", 25, seed -> {
+        int histories = Seeds.count(25);
+        Seeds.forEach(getClass(), "everyPlantedBugIsFoundAndNothingElse", histories, seed -> {
             ServedModel model = new ServedModel(Seeds.random(seed), bug, 1400);
             List<Call> calls = model.run();
             Verdict verdict = CHECKER.check(calls);
@@ -219,7 +220,8 @@ class LinearizabilityCheckerTest {
                     .isInstanceOf(
                             bug == ServedModel.Bug.NONE ? Verdict.Linearizable.class : Verdict.NotLinearizable.class);
         });
-        System.out.printf("%s: shown %,d times in 25 histories, %d of them found%n", bug, counts[0], counts[1]);
+        System.out.printf(
+                "%s: shown %,d times in %d histories, %d of them found%n", bug, counts[0], histories, counts[1]);
     }
 
     private static Call get(String key, @Nullable String value, long begin, long end) {
