@@ -2,7 +2,6 @@ package dev.varve.replication.raft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.format.RaftConfiguration;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -46,16 +45,6 @@ public final class LogMembers {
         if (last != null) {
             configurations.headMap(last, false).clear();
         }
-    }
-
-    /** Returns whether this member is the only voter, or was so until a change that is not complete. */
-    synchronized boolean onlyVoterIs(String member) {
-        Map.Entry<Long, RaftConfiguration> newest = configurations.lastEntry();
-        if (newest == null) {
-            return false;
-        }
-        RaftConfiguration members = newest.getValue();
-        return List.of(member).equals(members.oldVoters().isEmpty() ? members.voters() : members.oldVoters());
     }
 
     /** Returns whether a node is a member, voting or not, after the entry with this index. */

@@ -1,7 +1,6 @@
 package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.NodeManager;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.EnumOutter;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
@@ -78,7 +77,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final VarveLogStorage storage;
     private final AppendEntriesRequestProcessor appends = new AppendEntriesRequestProcessor(null);
     private final PeerId self;
-    private final NodeImpl node;
+    private final RaftNode node;
     private final GroupChanges changes;
     private final ElectionHaste haste;
     private final ReadIndex reads;
@@ -158,7 +157,7 @@ public final class ReplicaNode implements AutoCloseable {
         LogRetention retention = new LogRetention(
                 retentionBytes(), state.log(), state.lastCheckpoint().appliedIndex());
         this.self = RaftSettings.peer(store.nodeId());
-        this.node = new NodeImpl(options.identity().cluster(), self);
+        this.node = new RaftNode(options.identity().cluster(), self, state.log(), vote, environment.ticker());
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
@@ -230,7 +229,10 @@ public final class ReplicaNode implements AutoCloseable {
     /** Checks disk space and elections. */
     private void look() {
         // Uses a pool thread, because reading the term waits while a vote is being fsynced.
-        onPool(() -> haste.look(leader.name() != null, vote.term()));
+        onPool(() -> {
+            haste.look(leader.name() != null, vote.term());
+            node.watchElectionTimer();
+        });
         truncation.look();
     }
 
@@ -322,13 +324,9 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void following() {
-            long lost = leadingTerm;
-            if (lost != 0) {
+            if (leadingTerm != 0) {
                 leadingTerm = 0;
                 listener.following();
-                if (members.onlyVoterIs(store.nodeId()) && !closed.get()) {
-                    votes.stand(node, options.identity().cluster(), self, lost);
-                }
             }
         }
 

@@ -1,10 +1,5 @@
 package dev.varve.replication.raft;
 
-import com.alipay.sofa.jraft.core.NodeImpl;
-import com.alipay.sofa.jraft.entity.PeerId;
-import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
-import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
-import com.google.protobuf.Message;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -37,15 +32,11 @@ final class Votes implements Executor {
         if (!permits.tryAcquire()) {
             throw new RejectedExecutionException("too many votes wait for the log");
         }
-        start(task, permits::release);
-    }
-
-    private void start(Runnable task, Runnable ended) {
         FutureTask<@Nullable Void> vote = new FutureTask<>(task, null) {
             @Override
             protected void done() {
                 inProgress.removeIf(Future::isDone);
-                ended.run();
+                permits.release();
             }
         };
         inProgress.add(vote);
@@ -55,34 +46,6 @@ final class Votes implements Executor {
             vote.cancel(false);
             throw e;
         }
-    }
-
-    /**
-     * Lets a node stand for election at once, if it is a follower and this is still the term.
-     *
-     * <p>This is for a leader that was the only voter, and lost the second one while taking it in. When such a leader
-     * steps down, JRaft 1.4.1 computes its lease from the other old voters, of which there are none
-     * ({@code NodeImpl.checkDeadNodes0}). The lease never ends, so the node would never stand for election.
-     */
-    void stand(NodeImpl node, String group, PeerId self, long term) {
-        TimeoutNowRequest request = TimeoutNowRequest.newBuilder()
-                .setGroupId(group)
-                .setServerId(self.toString())
-                .setPeerId(self.toString())
-                .setTerm(term)
-                .build();
-        start(() -> node.handleTimeoutNowRequest(request, new Unanswered()), () -> {});
-    }
-
-    /** The node asks itself, and needs no answer. */
-    private static final class Unanswered extends RpcRequestClosure {
-
-        Unanswered() {
-            super(null);
-        }
-
-        @Override
-        public void sendResponse(Message answer) {}
     }
 
     /** Ends the votes that wait for a failed log. Nothing else wakes them. */

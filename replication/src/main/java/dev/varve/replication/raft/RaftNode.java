@@ -1,0 +1,133 @@
+package dev.varve.replication.raft;
+
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.core.State;
+import com.alipay.sofa.jraft.entity.LogId;
+import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.google.protobuf.Message;
+import dev.varve.storage.io.Ticker;
+import dev.varve.storage.log.Log;
+import dev.varve.storage.log.LogState;
+import dev.varve.storage.log.VoteFile;
+import java.lang.reflect.Method;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * JRaft's node, corrected so that a majority of voters always elects a leader. JRaft 1.4.1 stays without one in three
+ * cases:
+ *
+ * <ol>
+ * <li>A leader that was the only voter steps down while it admits the second one. JRaft then computes its lease from
+ *     the other old voters, of which there are none ({@code checkDeadNodes0}). The lease never ends, so the node never
+ *     stands for election.
+ * <li>A learner starts without an election timer, and does not get one when it becomes a voter.
+ * <li>A node refuses the pre-vote of a candidate that is missing from its own configuration. But a new member counts as
+ *     caught up while it lacks some entries, so its vote may be needed before it knows any member.
+ * </ol>
+ *
+ * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
+ * the pre-vote, so a node that is cut off still cannot depose a leader. Thread-safe.
+ */
+final class RaftNode extends NodeImpl {
+
+    /** JRaft has no public method that restarts the election timer. This one does it, if it gets the current term. */
+    private static final Method STEP_DOWN = stepDownMethod();
+
+    private final Log log;
+    private final VoteFile vote;
+    private final Ticker ticker;
+
+    /** When a leader's message last arrived, or the election timer was last restarted by this class. */
+    private volatile long quietSinceNanos;
+
+    RaftNode(String group, PeerId self, Log log, VoteFile vote, Ticker ticker) {
+        super(group, self);
+        this.log = log;
+        this.vote = vote;
+        this.ticker = ticker;
+        this.quietSinceNanos = ticker.nanos();
+    }
+
+    private static Method stepDownMethod() {
+        try {
+            Method method = NodeImpl.class.getDeclaredMethod("increaseTermTo", long.class, Status.class);
+            method.setAccessible(true);
+            return method;
+        } catch (NoSuchMethodException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    @Override
+    public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
+        quietSinceNanos = ticker.nanos();
+        return super.handleAppendEntriesRequest(request, done);
+    }
+
+    /**
+     * Makes a follower that hears no leader forget that leader and its lease, and restarts its election timer. Called
+     * periodically. May wait for the lock of the node.
+     */
+    void watchElectionTimer() {
+        if (!isLeaderless()) {
+            return;
+        }
+        writeLock.lock();
+        try {
+            if (isLeaderless()) {
+                STEP_DOWN.invoke(this, vote.term(), new Status(RaftError.ERAFTTIMEDOUT, "No leader is heard."));
+                quietSinceNanos = ticker.nanos();
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot restart the election timer", e);
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    /** Waits for two periods of the election timer, so that the timer fires between two of its restarts. */
+    private boolean isLeaderless() {
+        long periodMillis =
+                (long) getOptions().getElectionTimeoutMs() + getRaftOptions().getMaxElectionDelayMs();
+        return getNodeState() == State.STATE_FOLLOWER
+                && ticker.nanos() - quietSinceNanos > TimeUnit.MILLISECONDS.toNanos(2 * periodMillis);
+    }
+
+    /**
+     * Also grants the pre-vote to an unknown candidate with a newer log, if no leader is known. That log may have
+     * members that this node has not heard of (Ongaro, "Consensus: Bridging Theory and Practice", section 4.1). A
+     * pre-vote binds nobody: the vote itself follows JRaft's rules.
+     */
+    @Override
+    public Message handlePreVoteRequest(RequestVoteRequest request) {
+        Message answer = super.handlePreVoteRequest(request);
+        if (answer instanceof RequestVoteResponse refusal
+                && !refusal.getGranted()
+                && !refusal.hasErrorResponse()
+                && request.getTerm() >= refusal.getTerm()
+                && getLeaderId() == null
+                && isUnknown(PeerId.parsePeer(request.getServerId()))
+                && hasNewerLog(request)) {
+            return refusal.toBuilder().setGranted(true).build();
+        }
+        return answer;
+    }
+
+    private boolean isUnknown(PeerId candidate) {
+        return !getCurrentConf().contains(candidate);
+    }
+
+    private boolean hasNewerLog(RequestVoteRequest candidate) {
+        LogState own = log.state();
+        return new LogId(candidate.getLastLogIndex(), candidate.getLastLogTerm())
+                        .compareTo(new LogId(own.lastIndex(), own.lastTerm()))
+                > 0;
+    }
+}

@@ -1,0 +1,248 @@
+package dev.varve.replication.raft;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.alipay.sofa.jraft.NodeManager;
+import com.alipay.sofa.jraft.rpc.RaftServerService;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.SimulatedFileSystem;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A majority of voters elects a leader, wherever a change of members was interrupted. */
+@Tag("proof")
+@Timeout(300)
+@Execution(ExecutionMode.CONCURRENT)
+class RaftNodeTest {
+
+    /** What interrupts an admission. In each case the founder stops hearing from the new member. */
+    enum Fault {
+        FOUNDER_PAUSES,
+        JOINER_PAUSES,
+        JOINER_LOSES_POWER
+    }
+
+    /** Each step of an admission ends with a sync: the term, the first entries, the joint and the new configuration. */
+    @ParameterizedTest
+    @EnumSource
+    void theFirstAdmissionMayBeInterruptedAtEachSync(Fault fault) throws Exception {
+        int sync = 1;
+        while (admitInterrupted(fault, sync)) {
+            sync++;
+        }
+        assertThat(sync).as("syncs of an admission").isGreaterThan(1);
+    }
+
+    /** Returns false if the admission needed fewer syncs. */
+    private static boolean admitInterrupted(Fault fault, int sync) throws Exception {
+        try (Cluster cluster = new Cluster(fault.name() + sync, Cluster.QUICK_MILLIS)) {
+            if (fault != Fault.JOINER_LOSES_POWER) {
+                cluster.allowCuts();
+            }
+            Cluster.Member founder = found(cluster);
+            Cluster.Member joiner = cluster.member("b");
+            cluster.start(joiner);
+
+            try (Pause pause = new Pause(fault == Fault.FOUNDER_PAUSES ? founder : joiner, sync, "")) {
+                CompletableFuture<Boolean> admitted = admit(founder, joiner, true);
+                Eventually.until("the sync is reached", () -> pause.isReached() || admitted.isDone());
+                if (!pause.isReached()) {
+                    return !admitted.get(); // On a busy machine an admission may fail by itself.
+                }
+                if (fault == Fault.JOINER_LOSES_POWER) {
+                    cutPower(cluster, joiner, pause);
+                    awaitGivingUp(founder, admitted);
+                    cluster.start(joiner);
+                } else {
+                    cluster.cutOff(joiner);
+                    var _ = put(founder); // Now only the founder can win an election.
+                    awaitGivingUp(founder, admitted);
+                    cluster.reconnect(joiner);
+                }
+            }
+
+            takeIn(cluster, joiner, true);
+            write(cluster);
+            cluster.awaitSame();
+            return true;
+        }
+    }
+
+    /** The founder steps down before it has committed anything in its new term, so it has never reported leading. */
+    @Test
+    void aFounderThatStepsDownAgainRightAfterItsElectionStandsAgain() throws Exception {
+        try (Cluster cluster = new Cluster("twice", Cluster.QUICK_MILLIS)) {
+            Cluster.Member founder = found(cluster);
+            Cluster.Member joiner = cluster.member("b");
+            cluster.start(joiner);
+            for (int loss = 0; loss < 2; loss++) {
+                try (Pause pause = new Pause(joiner, 1, "LogManager")) {
+                    Eventually.until("the new member stores entries", () -> {
+                        var _ = admit(founder, joiner, true);
+                        return pause.isReached();
+                    });
+                    cutPower(cluster, joiner, pause);
+                }
+                Eventually.until("the founder has stepped down", () -> !leads(founder));
+                cluster.start(joiner);
+                assertThat(joiner.state().log().lastIndex()).isZero();
+            }
+
+            write(cluster);
+            cluster.awaitSame();
+        }
+    }
+
+    @Test
+    void aLearnerThatRestartedAndBecameAVoterStandsForElection() throws Exception {
+        try (Cluster cluster = new Cluster("promoted", Cluster.QUICK_MILLIS)) {
+            found(cluster);
+            Cluster.Member promoted = cluster.member("b");
+            cluster.start(promoted);
+            cluster.start(cluster.member("c"));
+            takeIn(cluster, cluster.member("c"), true);
+            takeIn(cluster, promoted, false);
+            write(cluster);
+            cluster.awaitSame();
+            cluster.crash(promoted, SimulatedFileSystem::killed);
+            cluster.start(promoted);
+            takeIn(cluster, promoted, true);
+
+            Cluster.Member leader = cluster.leader();
+            Cluster.Member behind = cluster.member(leader.name().equals("c") ? "a" : "c");
+            cluster.crash(behind, SimulatedFileSystem::killed);
+            write(cluster);
+            cluster.crash(cluster.leader(), SimulatedFileSystem::killed);
+            cluster.start(behind);
+
+            write(cluster);
+        }
+    }
+
+    @Test
+    void anUnknownCandidateGetsAPreVoteOnlyWithANewerLogAndWhileNobodyLeads() throws Exception {
+        try (Cluster cluster = new Cluster("unknown", Cluster.QUICK_MILLIS)) {
+            cluster.found();
+            write(cluster);
+            cluster.awaitSame();
+            Cluster.Member asked = cluster.leader();
+            Eventually.until("a leader refuses", () -> !grantsPreVote(cluster, cluster.leader(), 1000));
+
+            for (Cluster.Member other : cluster.members()) {
+                if (!other.equals(asked)) {
+                    cluster.crash(other, SimulatedFileSystem::killed);
+                }
+            }
+            Eventually.until("a node without a leader grants", () -> grantsPreVote(cluster, asked, 1000));
+            assertThat(grantsPreVote(cluster, asked, 0)).as("with an older log").isFalse();
+        }
+    }
+
+    private static boolean grantsPreVote(Cluster cluster, Cluster.Member asked, long lastLogTerm) {
+        var node =
+                (RaftServerService) NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(asked.memberId()));
+        RequestVoteRequest request = RequestVoteRequest.newBuilder()
+                .setPreVote(true)
+                .setGroupId(cluster.name())
+                .setServerId("unknown:1")
+                .setPeerId(asked.memberId())
+                .setTerm(1001)
+                .setLastLogIndex(1)
+                .setLastLogTerm(lastLogTerm)
+                .build();
+        return ((RequestVoteResponse) node.handlePreVoteRequest(request)).getGranted();
+    }
+
+    /** Holds the syncs of a machine from a certain one on, until it is closed. */
+    private static final class Pause implements AutoCloseable {
+
+        private final AtomicInteger left;
+        private final CountDownLatch gate = new CountDownLatch(1);
+
+        /** @param threads only syncs of threads with this in their name count */
+        Pause(Cluster.Member member, int sync, String threads) {
+            this.left = new AtomicInteger(sync);
+            member.beforeSyncs(() -> {
+                if (Thread.currentThread().getName().contains(threads) && left.decrementAndGet() <= 0) {
+                    Cluster.await(gate);
+                }
+            });
+        }
+
+        boolean isReached() {
+            return left.get() <= 0;
+        }
+
+        @Override
+        public void close() {
+            gate.countDown();
+        }
+    }
+
+    private static void cutPower(Cluster cluster, Cluster.Member member, Pause pause) {
+        cluster.crash(member, disk -> {
+            SimulatedFileSystem left = disk.afterPowerCut(new Random(1), CrashMode.FORGET_UNSYNCED);
+            pause.close();
+            return left;
+        });
+    }
+
+    private static Cluster.Member found(Cluster cluster) throws Exception {
+        Cluster.Member founder = cluster.member("a");
+        cluster.startFounder(founder);
+        write(cluster);
+        return founder;
+    }
+
+    /** Waits until the founder has stepped down, or has ended the admission and is still the only voter. */
+    private static void awaitGivingUp(Cluster.Member founder, CompletableFuture<Boolean> admitted) throws Exception {
+        Eventually.until("the founder gives up", () -> {
+            var members = founder.node().changes().members();
+            return members == null || (admitted.isDone() && members.voters().size() == 1);
+        });
+    }
+
+    private static boolean leads(Cluster.Member member) {
+        return member.node().changes().members() != null;
+    }
+
+    /** The future returns whether the member was admitted. */
+    private static CompletableFuture<Boolean> admit(Cluster.Member leader, Cluster.Member joiner, boolean votes) {
+        CompletableFuture<Boolean> admitted = new CompletableFuture<>();
+        leader.node()
+                .changes()
+                .admit(joiner.memberId(), votes, () -> false, () -> {}, trouble -> admitted.complete(trouble == null));
+        return admitted;
+    }
+
+    private static void takeIn(Cluster cluster, Cluster.Member joiner, boolean votes) throws Exception {
+        Eventually.until(
+                joiner.name() + " is admitted",
+                () -> admit(cluster.leader(), joiner, votes).get());
+    }
+
+    private static CompletableFuture<Long> put(Cluster.Member leader) {
+        return Cluster.put(leader.node(), "k".getBytes(UTF_8), new byte[1]);
+    }
+
+    /** Waits until some leader has committed a write. */
+    private static void write(Cluster cluster) throws Exception {
+        Eventually.until(
+                "a write is committed",
+                () -> put(cluster.leader())
+                        .handle((revision, failure) -> failure == null)
+                        .get());
+    }
+}
