@@ -12,7 +12,6 @@ import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,12 +45,6 @@ final class NoteReader {
         } catch (IOException e) {
             throw failure(e);
         }
-    }
-
-    long count(byte[] from, byte[] to) {
-        LongAdder count = new LongAdder();
-        forEach(from, to, row -> count.increment());
-        return count.sum();
     }
 
     void forEach(byte[] from, byte[] to, Consumer<Entry> rows) {

@@ -1,10 +1,12 @@
 package dev.varve.commands;
 
+import dev.varve.commands.users.User;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -83,6 +85,16 @@ public record RequestRecord(
     /** Returns the request name in the key of a row. */
     static byte[] name(byte[] key) {
         return Arrays.copyOfRange(key, NAME_OFFSET, key.length);
+    }
+
+    /** Returns the user in the key of a client's row; see {@link RequestId#ofClient}. */
+    static String user(byte[] key) {
+        for (int i = NAME_OFFSET; i < key.length; i++) {
+            if (key[i] == RequestId.USER_END) {
+                return new String(key, NAME_OFFSET, i - NAME_OFFSET, StandardCharsets.US_ASCII);
+            }
+        }
+        return User.ANONYMOUS;
     }
 
     /** Returns whether the slot's previous row belongs to another generation. */

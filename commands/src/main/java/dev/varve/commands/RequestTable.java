@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.StoreException;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Executor;
@@ -12,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates the rows of named commands, and limits how many client requests are remembered. A full table refuses new
- * requests and forgets none. Rows of nodes need no limit, because each node has a fixed number of slots.
+ * Creates the rows of named commands, and limits how many requests of each user are remembered. A user at the limit is
+ * refused further rows, and none is forgotten early. Other users are not affected. Rows of nodes need no limit, because
+ * each node has a fixed number of slots.
  *
  * <p>Existing rows are counted once in each epoch, on the cold-read executor. Until the count is complete, only rows
  * added since then are known. A row that is added during the count may count twice, and one that is in flight when the
@@ -46,15 +48,8 @@ final class RequestTable {
     private final Executor coldReads;
     private final int capacity;
 
-    /** The newest generation with a row. Rows are counted for this generation and the one before. */
     @GuardedBy("this")
-    private long generation;
-
-    @GuardedBy("this")
-    private long rows;
-
-    @GuardedBy("this")
-    private long rowsBefore;
+    private RequestCounts counts = new RequestCounts();
 
     /** When the rows in the store are to be counted, or {@link Long#MAX_VALUE} if they are, or are being counted. */
     @GuardedBy("this")
@@ -89,9 +84,7 @@ final class RequestTable {
      * Starts another epoch. Other leaders may have written rows in the meantime, so all counts and slots are dropped.
      */
     synchronized void reset() {
-        generation = 0;
-        rows = 0;
-        rowsBefore = 0;
+        counts = new RequestCounts();
         countFromMicros = 0;
         forgotten = 0;
         epoch++;
@@ -150,9 +143,9 @@ final class RequestTable {
         return note.generation() - 1 != forgotten;
     }
 
-    /** Reserves room for the row of a client request. Returns the failure if the table is full, or null. */
+    /** Reserves room for the row of a client request. Returns the failure if its user has none left, or null. */
     synchronized @Nullable StoreException admit(RequestRecord note) {
-        enter(note.generation());
+        counts.enter(note.generation());
         long due = countFromMicros;
         if (state.timeMicros() >= due) {
             countFromMicros = Long.MAX_VALUE;
@@ -163,51 +156,47 @@ final class RequestTable {
                 countFromMicros = due;
             }
         }
+        String user = RequestRecord.user(note.key());
         if (note.former() != null) {
             if (note.movesUp()) {
-                rows++;
-                rowsBefore = Math.max(0, rowsBefore - 1);
+                counts.add(note.generation(), user, 1);
+                counts.add(note.generation() - 1, user, -1);
             }
             return null;
         }
-        if (rows + rowsBefore >= capacity) {
+        if (counts.of(user) >= capacity) {
             return new StoreException(
                     StoreException.Kind.REQUEST_TABLE_FULL,
-                    "the answers of " + (rows + rowsBefore)
-                            + " requests with an Idempotency-Key are remembered, the limit is " + capacity
+                    "user '" + user + "' has " + counts.of(user)
+                            + " remembered requests with an Idempotency-Key, and the limit for each user is " + capacity
                             + "; each is forgotten after one to two hours");
         }
-        rows++;
+        counts.add(note.generation(), user, 1);
         return null;
     }
 
-    /** Releases the room of a row that was not written after all. */
-    synchronized void giveBack() {
-        rows = Math.max(0, rows - 1); // The room may have been reserved in an earlier epoch.
-    }
-
-    @GuardedBy("this")
-    private void enter(long present) {
-        if (present > generation) {
-            rowsBefore = present == generation + 1 ? rows : 0;
-            rows = 0;
-            generation = present;
+    /** Releases the room of a row that was not written after all. It may have been reserved in an earlier epoch. */
+    synchronized void giveBack(PendingCommand write) {
+        RequestRecord note = write.note;
+        if (note != null) {
+            counts.add(note.generation(), RequestRecord.user(note.key()), -1);
         }
     }
 
     private void count(int countedIn) {
         long present;
-        long known;
-        long knownBefore;
+        Map<String, Long> known;
+        Map<String, Long> knownBefore;
         synchronized (this) {
-            present = generation;
-            known = rows;
-            knownBefore = rowsBefore;
+            present = counts.generation();
+            known = counts.copy(present);
+            knownBefore = counts.copy(present - 1);
         }
         try {
-            long found = clientRows(present);
-            long before = clientRows(present - 1);
-            found(countedIn, present, found - known, before - knownBefore);
+            Map<String, Long> more = unknownRows(present, known);
+            Map<String, Long> moreBefore = unknownRows(present - 1, knownBefore);
+            found(countedIn, present, more);
+            found(countedIn, present - 1, moreBefore);
         } catch (StoreException e) {
             logger.warn(
                     "cannot count the requests remembered so far, so their limit does not include them; trying again in"
@@ -217,20 +206,22 @@ final class RequestTable {
         }
     }
 
-    /** Returns the number of rows of clients that the store has for a generation. */
-    private long clientRows(long of) {
-        return state.countNotes(RequestRecord.bound(of, ORIGIN), RequestRecord.bound(of, ORIGIN + 1));
+    /** Returns for each user the number of rows that the store has for a generation, less the known ones. */
+    private Map<String, Long> unknownRows(long generation, Map<String, Long> known) {
+        Map<String, Long> rows = new HashMap<>();
+        known.forEach((user, count) -> rows.put(user, -count));
+        state.forEachNote(
+                RequestRecord.bound(generation, ORIGIN),
+                RequestRecord.bound(generation, ORIGIN + 1),
+                row -> rows.merge(RequestRecord.user(row.key()), 1L, Long::sum));
+        return rows;
     }
 
-    private synchronized void found(int countedIn, long present, long more, long moreBefore) {
-        if (countedIn != epoch) {
-            return;
-        }
-        if (present == generation) {
-            rows = Math.max(0, rows + more);
-            rowsBefore = Math.max(0, rowsBefore + moreBefore);
-        } else if (present == generation - 1) {
-            rowsBefore = Math.max(0, rowsBefore + more);
+    private synchronized void found(int countedIn, long generation, Map<String, Long> more) {
+        if (countedIn == epoch) {
+            for (Map.Entry<String, Long> each : more.entrySet()) {
+                counts.add(generation, each.getKey(), each.getValue());
+            }
         }
     }
 

@@ -9,8 +9,8 @@ package dev.varve.commands;
  * @param maxBytes the bytes of their keys and values, at least 1. They take twice that in memory, because each command
  *     is also held encoded. A single command is accepted even if it is larger, so every legal batch can be written.
  *     Default: 64 MiB
- * @param maxRequests the number of client requests whose answers are remembered, at least 1. Each takes about 100 bytes
- *     of disk for one to two hours. Default: 1,000,000
+ * @param maxRequests the number of requests of one user whose answers are remembered, at least 1. Each takes about 100
+ *     bytes of disk for one to two hours. Default: 1,000,000
  */
 public record SequencerLimits(int maxCommands, long maxBytes, int maxRequests) {
 

@@ -63,12 +63,6 @@ public interface StateReader {
     Entry note(byte[] key);
 
     /**
-     * Returns the number of rows from one key (inclusive) to another (exclusive). Called only on the cold-read
-     * executor.
-     */
-    long countNotes(byte[] from, byte[] to);
-
-    /**
      * Returns the keys of the first rows from one key (inclusive) to another (exclusive), in order. Reads from disk if
      * needed. Never called under a lock.
      */
@@ -156,11 +150,6 @@ public interface StateReader {
             @Override
             public @Nullable Entry note(byte[] key) {
                 return notes.read(key);
-            }
-
-            @Override
-            public long countNotes(byte[] from, byte[] to) {
-                return notes.count(from, to);
             }
 
             @Override

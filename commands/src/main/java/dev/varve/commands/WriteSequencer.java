@@ -426,7 +426,7 @@ public final class WriteSequencer {
         users.ended(write);
         admission.leave(write.sizeBytes);
         if (write.failure != null && write.tookRoom()) {
-            requests.giveBack();
+            requests.giveBack(write);
         }
         if (write.answerDue) {
             outbox.ended(write);

@@ -182,11 +182,7 @@ final class FakeLog implements StateReader, Proposer {
         return notes.get(key);
     }
 
-    @Override
-    public long countNotes(byte[] from, byte[] to) {
-        if (countFailure != null) {
-            throw countFailure;
-        }
+    long countNotes(byte[] from, byte[] to) {
         return notes.subMap(from, to).size();
     }
 
@@ -197,6 +193,9 @@ final class FakeLog implements StateReader, Proposer {
 
     @Override
     public void forEachNote(byte[] from, byte[] to, Consumer<Entry> rows) {
+        if (countFailure != null) {
+            throw countFailure;
+        }
         notes.subMap(from, to).values().forEach(rows);
     }
 

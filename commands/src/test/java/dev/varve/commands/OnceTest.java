@@ -15,6 +15,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Named commands take effect once. */
 final class OnceTest {
@@ -232,6 +234,47 @@ final class OnceTest {
         Answer unnamed = submit(Command.put(A, TWO));
         log.commitAll();
         assertThat(unnamed.committed).isEqualTo(LIMIT + 1);
+    }
+
+    private Answer put(String user, String key) {
+        Answer answer = submit(named(key, Command.put(A, ONE).by(new Sender(user, 0, 0))));
+        coldReads.runAll();
+        log.commitAll();
+        coldReads.runAll();
+        return answer;
+    }
+
+    /** A new session for each write takes a row each, as a plain key does. */
+    @ParameterizedTest
+    @ValueSource(strings = {"key-%d", "@%022d/0/1", "@ssssssssssssssssssssss/%d/1"})
+    void eachUserHasALimitOfItsOwnAlsoUnderAnotherLeader(String form) {
+        put("first", "k"); // Starts the count of the rows, which misses a row in flight.
+        for (String user : List.of("ann", "anonymous", "an")) {
+            for (int i = 0; i < LIMIT; i++) {
+                assertThat(put(user, form.formatted(i)).committed).as(user).isPositive();
+            }
+            assertThat(put(user, form.formatted(LIMIT)).failure)
+                    .hasMessageContaining("user '" + user + "' has " + LIMIT);
+        }
+        sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "not I"));
+        sequencer.resume(log);
+        log.timeMicros += HOUR;
+
+        assertThat(put("bob", form.formatted(0)).committed).isPositive();
+        assertThat(put("bob", form.formatted(1)).committed).isPositive();
+        assertThat(kind(put("ann", form.formatted(LIMIT)))).isEqualTo(StoreException.Kind.REQUEST_TABLE_FULL);
+        assertThat(kind(put("anonymous", form.formatted(LIMIT)))).isEqualTo(StoreException.Kind.REQUEST_TABLE_FULL);
+        log.timeMicros += HOUR;
+        assertThat(put("ann", form.formatted(LIMIT)).committed).isPositive();
+    }
+
+    @Test
+    void aUserAtTheLimitKeepsItsSlots() {
+        put("ann", SLOT + 1);
+        for (int i = 0; i < LIMIT; i++) {
+            put("ann", "k" + i);
+        }
+        assertThat(put("ann", SLOT + 2).committed).isPositive();
     }
 
     @Test

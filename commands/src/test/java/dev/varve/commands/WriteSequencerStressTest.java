@@ -71,11 +71,6 @@ final class WriteSequencerStressTest {
         }
 
         @Override
-        public long countNotes(byte[] from, byte[] to) {
-            return 0;
-        }
-
-        @Override
         public List<byte[]> noteKeys(byte[] from, byte[] to, int limit) {
             return List.of();
         }

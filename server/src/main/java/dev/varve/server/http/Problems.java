@@ -183,7 +183,8 @@ final class Problems {
                 new Problem(
                         ErrorCode.TOO_MANY_IDEMPOTENCY_KEYS,
                         sentence(failure),
-                        "Try again later, or send the request without an Idempotency-Key; nothing was changed.");
+                        "Nothing was changed. Try again later. Clients with many writes should use keys of the form"
+                                + " @SESSION/SLOT/NUMBER, and keep their session.");
             case SNAPSHOT_EXPIRED ->
                 new Problem(
                         ErrorCode.SNAPSHOT_EXPIRED,
