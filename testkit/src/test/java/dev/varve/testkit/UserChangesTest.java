@@ -2,6 +2,7 @@ package dev.varve.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.engine.AppliedWrites;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -13,6 +14,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -28,6 +31,33 @@ class UserChangesTest {
             FrameEncoder frames = new FrameEncoder(100)
                     .add(FrameKind.PUT, true, Frames.SYSTEM, new byte[] {UserRows.KIND, 'a'}, new byte[1]);
             member.state().log().append(List.of(new LogEntry(RecordType.WRITES, 1, 3, 1, 1, frames.payload())));
+        }
+    }
+
+    /** Otherwise a watch on a follower could check a write against the rights from before the change. */
+    @Test
+    void theChangesAreReadOnlyAfterTheListenerHasSeenTheUsers() throws Exception {
+        log();
+        try (MemberStore member = MemberStore.open(machine.environment(), DIRECTORY)) {
+            StateMachine state = member.state();
+            FutureTask<Boolean> read = new FutureTask<>(() -> {
+                try (AppliedWrites.Reader reader = state.writes().reader(0)) {
+                    return reader.next(frame -> {});
+                }
+            });
+            AtomicBoolean readEarly = new AtomicBoolean();
+            state.users().listen(() -> {
+                Thread reader = Thread.ofPlatform().start(read);
+                while (!read.isDone() && reader.getState() != Thread.State.WAITING) {
+                    Thread.onSpinWait();
+                }
+                readEarly.set(read.isDone());
+            });
+            state.apply(
+                    Objects.requireNonNull(state.log().entry(1)), state.log().position(1));
+            state.publish();
+            assertThat(read.get()).isTrue();
+            assertThat(readEarly).isFalse();
         }
     }
 

@@ -47,7 +47,7 @@ final class WatchHandler implements Watcher {
                             QueryParameters.TIMEOUT));
 
     private static final Duration HEARTBEAT = Duration.ofSeconds(10);
-    private static final long RIGHTS_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final byte[] NOTHING = new byte[0];
     private static final byte[] HEARTBEAT_LINE = {'\n'};
     private static final Logger logger = LoggerFactory.getLogger(WatchHandler.class);
@@ -120,6 +120,11 @@ final class WatchHandler implements Watcher {
     @Override
     public Executor suspend() {
         return connection.suspend(Refusals.deadlineExceeded());
+    }
+
+    @Override
+    public long nowNanos() {
+        return connection.loop().now();
     }
 
     @Override
@@ -256,6 +261,12 @@ final class WatchHandler implements Watcher {
         if (open == null || reading || pendingBytes > 0) {
             return;
         }
+        try {
+            open.checkRights();
+        } catch (ServiceException e) {
+            failed(e);
+            return;
+        }
         if (!inLine && open.join()) {
             lines = null;
             if (pendingBytes == 0) {
@@ -358,6 +369,7 @@ final class WatchHandler implements Watcher {
         switch (known.kind()) {
             case COMPACTED -> end("compacted", token(known.oldest()));
             case NOT_ALLOWED, UNAUTHENTICATED -> end("not-allowed", null);
+            case NO_LEADER -> end("no-leader", null);
             default -> end("shutting-down", null); // Another node may go on.
         }
     }
@@ -422,10 +434,11 @@ final class WatchHandler implements Watcher {
         if (open == null || lastLine != null) {
             return;
         }
-        if (now - checkedNanos > RIGHTS_NANOS) {
+        if (now - checkedNanos > CHECK_NANOS) {
             checkedNanos = now;
             try {
                 open.checkRights();
+                open.checkLeader(now);
             } catch (ServiceException e) {
                 failed(e);
                 return;

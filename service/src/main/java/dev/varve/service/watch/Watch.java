@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * One watch. It is either <em>behind</em>, and the front end asks for each write, or it <em>keeps up</em>, and the
  * front end is given each write. It starts behind.
  *
+ * <p>The rights are checked after each write is read and before it is reported. By then the table of users has every
+ * change that precedes the write in the log, so a user never gets a write that follows the loss of the right.
+ *
  * <p>Thread safety: all methods are for the thread of the {@link Watcher}, except {@link #next} and
  * {@link #bytesAhead}. These may wait for the disk, and run on another thread while the first one calls neither
  * {@link #join} nor {@link #close}.
@@ -28,7 +31,10 @@ public final class Watch {
     private final Watcher watcher;
     private final byte[] prefix;
     private final KeyRange keys;
-    private Caller caller;
+    private final long openedNanos;
+
+    /** Also used by the thread that calls {@link #next}. */
+    private volatile Caller caller;
 
     /** Everything up to this revision was reported. */
     private long position;
@@ -62,6 +68,7 @@ public final class Watch {
         this.prefix = prefix;
         this.keys = KeyRange.prefix(prefix);
         this.position = position;
+        this.openedNanos = watcher.nowNanos();
     }
 
     byte[] prefix() {
@@ -87,7 +94,7 @@ public final class Watch {
      * The next write; null if there is none yet, or if many others were passed over. Everything before it, or up to
      * now, then counts as reported.
      *
-     * @throws ServiceException of kind {@code COMPACTED} if the log no longer has it
+     * @throws ServiceException of kind {@code COMPACTED} if the log no longer has it, or as {@link #checkRights} does
      */
     public @Nullable WatchedWrite next() {
         try {
@@ -96,6 +103,7 @@ public final class Watch {
             while (found == null && reader.next(WRITES_MAX)) {
                 found = WatchedWrite.of(reader.position(), reader.changes(), keys);
             }
+            checkRights();
             position = reader.position();
             return found;
         } catch (StoreException e) {
@@ -175,7 +183,7 @@ public final class Watch {
                 leave();
             }
         } else if (state == State.KEEPS_UP && write.revision() > position) {
-            if (write.bytes() <= WatchedWrite.BYTES_MAX && watcher.changed(write)) {
+            if (write.bytes() <= WatchedWrite.BYTES_MAX && isAllowed() && watcher.changed(write)) {
                 position = write.revision();
                 return true;
             }
@@ -205,7 +213,7 @@ public final class Watch {
     public void askProgress() {
         long delivered = all.delivered();
         watcher.thread().execute(() -> {
-            if (state == State.KEEPS_UP) {
+            if (state == State.KEEPS_UP && isAllowed()) {
                 position = Math.max(position, delivered);
                 watcher.progress();
             }
@@ -218,10 +226,31 @@ public final class Watch {
      * @throws ServiceException if the user may no longer watch these keys
      */
     public void checkRights() {
-        if (!caller.isCurrent()) {
-            caller = caller.current();
-            caller.require(Permission.READ, RangeQuery.prefix(prefix));
+        Caller known = caller;
+        if (!known.isCurrent()) {
+            Caller now = known.current();
+            now.require(Permission.READ, RangeQuery.prefix(prefix));
+            caller = now; // Only if it is allowed, so that each later call fails too.
         }
+    }
+
+    /** If this is false, the front end's next call of {@link #checkRights} ends the watch. */
+    private boolean isAllowed() {
+        try {
+            checkRights();
+            return true;
+        } catch (ServiceException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Checks that the node still gets the writes of its cluster. Must be called several times a second.
+     *
+     * @throws ServiceException of kind {@code NO_LEADER} if no leader has confirmed that for some seconds
+     */
+    public void checkLeader(long nowNanos) {
+        all.leader().check(openedNanos, nowNanos);
     }
 
     /** Ends the watch. */

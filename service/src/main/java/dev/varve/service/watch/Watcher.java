@@ -14,6 +14,9 @@ public interface Watcher {
     /** As in {@link dev.varve.service.ReadRequest#suspend}. */
     Executor suspend();
 
+    /** The time on the ticker of the server. */
+    long nowNanos();
+
     /** The watch cannot begin. */
     void refused(ServiceException failure);
 

@@ -23,6 +23,7 @@ public final class Watches implements AutoCloseable {
     private final ServedStore served;
     private final ReadPool pool;
     private final WatchFeeder feeder;
+    private final LeaderContact leader;
     private final AtomicInteger open = new AtomicInteger();
 
     /** @param pool reads the log for watches that are behind */
@@ -30,16 +31,37 @@ public final class Watches implements AutoCloseable {
         this.served = served;
         this.pool = pool;
         this.feeder = new WatchFeeder(served::store);
+        this.leader = new LeaderContact(served);
     }
 
     /**
-     * Begins a watch.
+     * Begins a watch. In a cluster, a leader must first confirm that this node has the newest writes.
      *
      * @param prefix the keys to watch begin with it
      * @param after reports the writes behind this one; null for those to come
-     * @param deadlineNanos until when it may wait for the node to apply {@code after}
+     * @param deadlineNanos until when it may wait for a leader, and for the node to apply {@code after}
      */
     public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
+        if (!leader.isNeeded()) {
+            place(caller, prefix, after, deadlineNanos, watcher);
+            return;
+        }
+        Executor suspended = watcher.suspend();
+        leader.confirm(
+                watcher.nowNanos(),
+                deadlineNanos,
+                failure -> suspended.execute(() -> {
+                    if (failure == null) {
+                        place(caller, prefix, after, deadlineNanos, watcher);
+                    } else {
+                        watcher.refused(ServiceException.of(failure));
+                    }
+                }));
+    }
+
+    /** Finds the position at which a watch begins. */
+    private void place(
+            Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
         try {
             Store store = served.store();
             long now = store.revision(); // Read once, since a further write must be reported.
@@ -129,6 +151,10 @@ public final class Watches implements AutoCloseable {
             }
             default -> ServiceException.of(failure);
         };
+    }
+
+    LeaderContact leader() {
+        return leader;
     }
 
     long join(Watch watch) {

@@ -2,7 +2,13 @@ package dev.varve.service.watch;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.Sender;
+import dev.varve.commands.users.Right;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.AccessControl;
@@ -17,6 +23,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
@@ -45,6 +52,11 @@ class WatchesTest {
         @Override
         public Executor suspend() {
             return Runnable::run;
+        }
+
+        @Override
+        public long nowNanos() {
+            return 0;
         }
 
         @Override
@@ -134,6 +146,33 @@ class WatchesTest {
             writer.join();
         } finally {
             stopped.set(true);
+        }
+    }
+
+    @Test
+    void aWatchThatCatchesUpReadsNoWriteAfterTheLossOfItsRight(@TempDir Path data) {
+        Store store = Store.open(data, StoreOptions.defaults());
+        try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
+                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
+            Caller caller = new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true);
+            byte[] key = {'k'};
+            RevisionToken after = new RevisionToken(store.incarnation(), store.put(key, key));
+            store.put(key, key);
+            Client client = new Client();
+            watches.open(caller, key, after, Long.MAX_VALUE, client);
+            Watch watch = client.watch.join();
+            assertThat(watch.next()).isNotNull();
+
+            CompletableFuture<UserOutcome> changed = new CompletableFuture<>();
+            UserChange narrow = new UserChange.Put(
+                    User.ANONYMOUS, false, List.of(Right.of(Right.Kind.MONITOR)), UserChange.Put.ALWAYS, true);
+            served.users().change(narrow, Sender.ANONYMOUS, Long.MAX_VALUE, changed::complete);
+            assertThat(changed.join().revision()).isPositive();
+            store.put(key, key);
+
+            assertThatThrownBy(watch::next).isInstanceOf(ServiceException.class);
+            assertThatThrownBy(watch::checkRights).as("and it stays refused").isInstanceOf(ServiceException.class);
+            watch.close();
         }
     }
 

@@ -26,13 +26,16 @@ public final class AppliedWrites {
     private final VersionSet versions;
     private final Applier applier;
     private final VisibleState visible;
+    private final UserChanges users;
     private final Ticker ticker;
 
-    AppliedWrites(Log log, VersionSet versions, Applier applier, VisibleState visible, Ticker ticker) {
+    AppliedWrites(
+            Log log, VersionSet versions, Applier applier, VisibleState visible, UserChanges users, Ticker ticker) {
         this.log = log;
         this.versions = versions;
         this.applier = applier;
         this.visible = visible;
+        this.users = users;
         this.ticker = ticker;
     }
 
@@ -143,6 +146,9 @@ public final class AppliedWrites {
             if (revision >= visible.revision()) {
                 return false;
             }
+            // A follower makes a change of users visible together with later writes. A watch must check these writes
+            // against the new rights.
+            users.awaitReported();
             FrameCursor found = frames == null ? reading(this::find) : frames;
             frames = null; // If a frame is damaged, the next call finds it again.
             boolean more;

@@ -113,8 +113,7 @@ public final class StateMachine implements Closeable {
                         found.identity().nodeId(), log.clock().micros());
                 apply(first, log.append(List.of(first))[0]);
             }
-            visible.publish(applier.applied().revision());
-            users.published();
+            users.publish(visible, applier.applied().revision());
             ValueSegments valueSegments = new ValueSegments(
                     environment.files(),
                     directory.path(),
@@ -190,8 +189,7 @@ public final class StateMachine implements Closeable {
 
     /** Makes everything that has been applied visible. */
     public void publish() {
-        visible.publish(applier.applied().revision());
-        users.published();
+        users.publish(visible, applier.applied().revision());
         flushDeletes();
     }
 
@@ -327,7 +325,8 @@ public final class StateMachine implements Closeable {
 
     /** The visible client writes that the log still has. */
     public AppliedWrites writes() {
-        return new AppliedWrites(log, versions, applier, visible, environment().ticker());
+        return new AppliedWrites(
+                log, versions, applier, visible, users, environment().ticker());
     }
 
     // ---------------------------------------------------------------------------------------------------- copying

@@ -6,10 +6,11 @@ import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.UserRows;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Reports changes of the rows of users, which their reader holds in memory. Thread safety: the thread that applies
- * entries calls the package-private methods; any thread calls the public ones.
+ * entries calls the package-private methods; any thread calls the public ones and {@link #awaitReported}.
  */
 public final class UserChanges {
 
@@ -22,6 +23,9 @@ public final class UserChanges {
 
     /** True if an entry with a change was applied, but is not visible yet. */
     private boolean applied;
+
+    /** Held from before a change becomes visible until the listener has returned. */
+    private final ReentrantLock reporting = new ReentrantLock();
 
     /**
      * Sets the listener. It runs on the thread that applies entries, when a change is visible and before its writer
@@ -69,11 +73,31 @@ public final class UserChanges {
         applied |= UserRows.changedBy(frame);
     }
 
-    /** Called when everything that has been applied is visible. */
-    void published() {
-        if (applied) {
-            applied = false;
+    /** Makes a revision visible, which is the last applied one, and reports the changes of users up to it. */
+    void publish(VisibleState visible, long revision) {
+        if (!applied) {
+            visible.publish(revision);
+            return;
+        }
+        applied = false;
+        reporting.lock();
+        try {
+            visible.publish(revision);
             listener.run();
+        } finally {
+            reporting.unlock();
+        }
+    }
+
+    /** Waits until the listener has seen every change of users that is visible now. */
+    void awaitReported() {
+        if (reporting.isLocked()) {
+            reporting.lock();
+            try {
+                // Getting the lock is the wait.
+            } finally {
+                reporting.unlock();
+            }
         }
     }
 }
