@@ -76,14 +76,14 @@ public record ClusterSettings(
      * A certificate with its key, in PEM format.
      *
      * @param certificate the certificate of the node, which must contain the node's name
-     * @param key the private key, in PKCS#8 without a password
+     * @param key the private key, without a password
      * @param authority the authority that must have signed the certificates of all nodes
      */
     public record Tls(String certificate, String key, String authority) {
 
         @Override
         public String toString() {
-            return "Tls[" + certificate + "]"; // The key is a secret.
+            return "Tls[]"; // The key is a secret, and the file of the certificate may contain it, too.
         }
     }
 

@@ -1,8 +1,7 @@
 package dev.varve.server;
 
-import static dev.varve.replication.tls.CertificateChain.stream;
-
 import dev.varve.replication.tls.CertificateChain;
+import dev.varve.replication.tls.CertifiedKey;
 import dev.varve.replication.tls.TestHandshake;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -42,8 +41,9 @@ final class HttpCertificate {
     private static Settings read(ServerOptions.Tls files) throws IOException {
         CertificateChain chain = CertificateChain.parse("--tls-cert", files.certificate());
         chain.checkDates();
+        CertifiedKey key = CertifiedKey.parse(chain, "--tls-key", files.key());
         try {
-            SslContext port = SslContextBuilder.forServer(stream(files.certificate()), stream(files.key()))
+            SslContext port = SslContextBuilder.forServer(key.keyManagers())
                     .sslProvider(SslProvider.JDK)
                     .protocols(PROTOCOLS)
                     .build();
@@ -56,10 +56,7 @@ final class HttpCertificate {
             return new Settings(port, chain.firstExpiry());
         } catch (IllegalArgumentException | SSLException e) {
             chain.checkDates(); // A certificate may have expired since the first check.
-            throw new IOException(
-                    "the files of --tls-cert and --tls-key (PEM: PKCS#8, without a password) do not match: "
-                            + e.getMessage(),
-                    e);
+            throw new IOException("the files of --tls-cert and --tls-key do not work for TLS: " + e.getMessage(), e);
         }
     }
 

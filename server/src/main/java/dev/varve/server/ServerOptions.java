@@ -69,13 +69,13 @@ public record ServerOptions(
      * Certificate and key in PEM.
      *
      * @param certificate of the server, followed by the intermediate certificates
-     * @param key PKCS#8 without a password
+     * @param key the private key, without a password
      */
     public record Tls(String certificate, String key) {
 
         @Override
         public String toString() {
-            return "Tls[" + certificate + "]"; // The key is a secret.
+            return "Tls[]"; // The key is a secret, and the file of the certificate may contain it, too.
         }
     }
 

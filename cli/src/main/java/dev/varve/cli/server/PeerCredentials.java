@@ -29,7 +29,7 @@ final class PeerCredentials {
     @Option(
             names = "--raft-tls-key",
             paramLabel = "FILE",
-            description = "Private key (PEM, PKCS#8 without a password) of --raft-tls-cert.")
+            description = "Private key (PEM, without a password) of --raft-tls-cert.")
     private @Nullable Path key;
 
     @Option(

@@ -21,7 +21,7 @@ final class PortCertificate {
     @Option(
             names = "--tls-key",
             paramLabel = "FILE",
-            description = "Private key (PEM, PKCS#8 without a password) of --tls-cert.")
+            description = "Private key (PEM, without a password) of --tls-cert.")
     private @Nullable Path key;
 
     /** Reads the files whenever it is asked; null if the options are not given. */

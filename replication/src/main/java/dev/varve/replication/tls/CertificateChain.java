@@ -2,8 +2,6 @@ package dev.varve.replication.tls;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
 import java.security.cert.CertificateFactory;
@@ -27,31 +25,27 @@ public record CertificateChain(String option, List<X509Certificate> certificates
     }
 
     /**
-     * Parses the certificates of a file in PEM format.
+     * Parses the certificates of a file in PEM format. Other blocks, such as a key, are skipped.
      *
-     * @throws IOException if there is none
+     * @throws IOException if there is none, or one is damaged
      */
     public static CertificateChain parse(String option, String pem) throws IOException {
         List<X509Certificate> found = new ArrayList<>();
-        CertificateException cause;
-        InputStream in = stream(pem);
         try {
             CertificateFactory factory = CertificateFactory.getInstance("X.509");
-            while (true) {
-                found.add((X509Certificate) factory.generateCertificate(in));
+            for (PemBlock block : PemBlock.find(pem, "CERTIFICATE")) {
+                found.add((X509Certificate) factory.generateCertificate(new ByteArrayInputStream(block.bytes())));
             }
-        } catch (CertificateException e) {
-            cause = e; // Also thrown after the last certificate.
+        } catch (CertificateException | IllegalArgumentException e) {
+            throw new IOException(
+                    "certificate " + (found.size() + 1) + " in the file of " + option + " is damaged: "
+                            + e.getMessage(),
+                    e);
         }
         if (found.isEmpty()) {
-            throw new IOException("no certificate found in the file of " + option, cause);
+            throw new IOException("no certificate found in the file of " + option);
         }
         return new CertificateChain(option, found);
-    }
-
-    /** Returns the text of a file as a stream, which is what parsers of PEM files read. */
-    public static InputStream stream(String pem) {
-        return new ByteArrayInputStream(pem.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Returns the certificate of the port. */

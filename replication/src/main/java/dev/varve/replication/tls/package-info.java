@@ -1,4 +1,4 @@
-/** Reads and checks certificates, for the ports of nodes and of clients. */
+/** Reads and checks certificates and keys, for the ports of nodes and of clients. */
 @NullMarked
 package dev.varve.replication.tls;
 

@@ -1,8 +1,7 @@
 package dev.varve.replication.transport;
 
-import static dev.varve.replication.tls.CertificateChain.stream;
-
 import dev.varve.replication.tls.CertificateChain;
+import dev.varve.replication.tls.CertifiedKey;
 import dev.varve.replication.tls.TestHandshake;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.Channel;
@@ -34,6 +33,7 @@ import java.util.regex.Pattern;
 import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 import javax.naming.ldap.Rdn;
+import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
@@ -76,7 +76,7 @@ public final class TlsCredentials {
      *
      * @param node the name of this node, which must be in its certificate
      * @param certificate the certificate of the node, followed by the intermediate certificates
-     * @param key the key of the node: PKCS#8, without a password
+     * @param key the key of the node, without a password
      * @param authority the certificates of the trusted authorities
      * @throws IOException if one of them is invalid; the message tells which
      */
@@ -107,15 +107,17 @@ public final class TlsCredentials {
         }
         CertificateChain authorities = CertificateChain.parse("--raft-tls-ca", authority);
         chain.checkDates();
+        KeyManagerFactory keys =
+                CertifiedKey.parse(chain, "--raft-tls-key", key).keyManagers();
         try {
-            SslContextBuilder forCallee = SslContextBuilder.forServer(stream(certificate), stream(key));
-            SslContextBuilder forCaller = SslContextBuilder.forClient().keyManager(stream(certificate), stream(key));
+            SslContextBuilder forCallee = SslContextBuilder.forServer(keys);
+            SslContextBuilder forCaller = SslContextBuilder.forClient().keyManager(keys);
             Contexts contexts = new Contexts(
-                    trusting(forCallee, authority)
+                    trusting(forCallee, authorities)
                             .clientAuth(ClientAuth.REQUIRE)
                             .build(),
                     // The name in the peer's certificate is a node's name, not a host's. TransportSecurity checks it.
-                    trusting(forCaller, authority)
+                    trusting(forCaller, authorities)
                             .endpointIdentificationAlgorithm(null)
                             .build(),
                     chain,
@@ -125,8 +127,7 @@ public final class TlsCredentials {
         } catch (IllegalArgumentException | SSLException e) {
             chain.checkDates(); // A certificate may have expired since the first check.
             throw new IOException(
-                    "the files of --raft-tls-cert, --raft-tls-key (PEM: PKCS#8, without a password) and --raft-tls-ca"
-                            + " do not match: " + e.getMessage(),
+                    "the files of --raft-tls-cert, --raft-tls-key and --raft-tls-ca do not match: " + e.getMessage(),
                     e);
         }
     }
@@ -141,8 +142,8 @@ public final class TlsCredentials {
         return ofChain.isBefore(ofAuthorities) ? ofChain : ofAuthorities;
     }
 
-    private static SslContextBuilder trusting(SslContextBuilder builder, String authority) {
-        return builder.trustManager(stream(authority))
+    private static SslContextBuilder trusting(SslContextBuilder builder, CertificateChain authorities) {
+        return builder.trustManager(authorities.certificates())
                 .sslProvider(SslProvider.JDK)
                 .protocols(PROTOCOL);
     }
