@@ -1,5 +1,7 @@
 package dev.varve.service;
 
+import java.lang.reflect.RecordComponent;
+import dev.varve.storage.StoreOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.StoreException;
@@ -19,6 +21,24 @@ class ServiceExceptionTest {
             assertThat(told.kind() == ServiceException.Kind.OUTCOME_UNKNOWN).isEqualTo(failure.outcomeUnknown());
             assertThat(told).hasMessage("trouble").hasCause(failure);
         }
+    }
+
+    @Test
+    void noJavaNameOfAnOptionReachesTheUsersOfAServer() {
+        for (RecordComponent option : StoreOptions.class.getRecordComponents()) {
+            if (option.getName().matches(".*[A-Z].*")) {
+                assertThat(shown("too much (option " + option.getName() + "); try again"))
+                        .matches("too much( \\(option --[a-z-]+\\))?; try again");
+            }
+        }
+        assertThat(shown("the limit is 9 (option maxBatchBytes)")).isEqualTo("the limit is 9 (option --max-batch-bytes)");
+        assertThat(shown("older than 9 seconds (option snapshotAge)")).endsWith("(option --snapshot-age)");
+        assertThat(shown("exceeds the limit of 9 (maxFrameBytes)")).endsWith("(option --max-batch-bytes)");
+        assertThat(shown("may not write the key \"a (maxKeyBytes)\"")).contains("a (maxKeyBytes)");
+    }
+
+    private static String shown(String message) {
+        return String.valueOf(ServiceException.of(new StoreException(StoreException.Kind.TOO_LARGE, message)).getMessage());
     }
 
     @Test
