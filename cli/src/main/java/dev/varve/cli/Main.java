@@ -6,6 +6,7 @@ import dev.varve.cli.cluster.DevClusterCommand;
 import dev.varve.cli.inspect.InspectCommand;
 import dev.varve.cli.inspect.VerifyCommand;
 import dev.varve.cli.server.ServeCommand;
+import dev.varve.cli.server.StopSignal;
 import dev.varve.cli.shell.Program;
 import dev.varve.cli.shell.ShellCommand;
 import dev.varve.cli.status.ScrubCommand;
@@ -121,6 +122,7 @@ public final class Main implements Callable<Integer> {
 
     public static void main(String[] args) {
         if (args.length > 0 && args[0].equals("server")) {
+            StopSignal.exitAtOnce();
             // To link the system's functions takes as long as to read the command line: another core does it meanwhile.
             Thread.ofPlatform().daemon().name("varve-link").start(Environment::system);
         }

@@ -22,8 +22,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CountDownLatch;
-import org.jline.utils.Signals;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -296,7 +296,7 @@ public final class ServeCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException, InterruptedException {
+    public Integer call() throws IOException {
         Settings.fill(spec, console.environment());
         LogConfiguration.setLevel(logLevel);
         if (auditLog != null) {
@@ -309,14 +309,14 @@ public final class ServeCommand implements Callable<Integer> {
                     + " store there.");
         }
         ServerOptions options = options();
-        CountDownLatch stop = new CountDownLatch(1);
-        if (raft == null) {
-            stopOnSignals(stop);
-        }
+        CompletableFuture<Void> stop = StopSignal.await();
         ServiceManager manager = ServiceManager.of(console.environment());
-        try (VarveServer server = VarveServer.start(options, manager::live)) {
-            // A node may wait for others to start; until then a signal ends it at once.
-            stopOnSignals(stop);
+        try (VarveServer server = start(options, manager, stop)) {
+            if (server == null) {
+                manager.stopping();
+                console.say("Stopped.");
+                return ExitCode.OK;
+            }
             // For whatever else ends the process; closing twice does no harm.
             Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(server::close));
             for (String line :
@@ -328,7 +328,7 @@ public final class ServeCommand implements Callable<Integer> {
             if (inContainer && server.httpAddress().getAddress().isLoopbackAddress()) {
                 console.say(UNREACHABLE_IN_CONTAINER);
             }
-            stop.await();
+            stop.join();
             manager.stopping();
             console.say("Stopping: requests in progress may take up to " + shutdownTimeout.toSeconds() + " s.");
         } catch (StartupException e) {
@@ -338,9 +338,28 @@ public final class ServeCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    private static void stopOnSignals(CountDownLatch stop) {
-        Signals.register("TERM", stop::countDown);
-        Signals.register("INT", stop::countDown);
+    /**
+     * Starts the server. Returns null if a node of a cluster is stopped before its start is complete, since it may wait
+     * for the other nodes for ever. The process then ends with the start unfinished, which the store survives like any
+     * crash.
+     */
+    private static @Nullable VarveServer start(
+            ServerOptions options, ServiceManager manager, CompletableFuture<Void> stop) {
+        if (options.cluster() == null) {
+            return VarveServer.start(options, manager::live);
+        }
+        CompletableFuture<@Nullable VarveServer> started = CompletableFuture.supplyAsync(
+                () -> VarveServer.start(options, manager::live),
+                Thread.ofPlatform().name("varve-start")::start);
+        var _ = stop.thenRun(() -> started.complete(null));
+        try {
+            return started.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof Error error) {
+                throw error;
+            }
+            throw e.getCause() instanceof RuntimeException failure ? failure : e;
+        }
     }
 
     /** What the options mean to the server. */

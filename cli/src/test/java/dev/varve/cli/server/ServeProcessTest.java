@@ -13,6 +13,9 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,7 +24,11 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The real server as a process of its own, and the real client. */
@@ -153,6 +160,52 @@ class ServeProcessTest {
                 .startsWith("{\"time\":\"")
                 .endsWith("\"outcome\":\"ok\"}");
         assertThat(shell.run("verify", data)).as(shell.out()).isEqualTo(ExitCode.OK);
+    }
+
+    @Test
+    @Tag("proof")
+    void aNodeThatWaitsForItsClusterStopsWithExitCode0() throws Exception {
+        int http = ChangeToTlsTest.freePort();
+        String raft = "127.0.0.1:" + ChangeToTlsTest.freePort();
+        Process node = start(
+                "--data=" + directory.resolve("data"),
+                "--http=127.0.0.1:" + http,
+                "--node-id=a",
+                "--raft=" + raft,
+                "--peers=a=" + raft + ",b=127.0.0.1:" + ChangeToTlsTest.freePort(),
+                "--bootstrap");
+        while (!isListening(http)) {
+            assertThat(node.waitFor(20, TimeUnit.MILLISECONDS)).as(err(0)).isFalse();
+        }
+
+        node.destroy();
+
+        assertThat(exitCode(node)).isZero();
+        assertThat(err(0)).contains("Stopped.").doesNotContain("ERROR");
+    }
+
+    private static boolean isListening(int port) {
+        try (Socket _ = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @EnabledOnOs(OS.LINUX)
+    void aServerThatStillReadsItsOptionsStopsWithExitCode0() throws Exception {
+        Path pipe = directory.resolve("options");
+        assertThat(exitCode(new ProcessBuilder("mkfifo", pipe.toString()).start()))
+                .isZero();
+        Process server = start("--data=" + directory.resolve("data"), "--config=" + pipe);
+        try (OutputStream _ = Files.newOutputStream(pipe)) { // Opens when the server does, which then waits for text.
+            server.destroy();
+
+            assertThat(exitCode(server)).isZero();
+        }
     }
 
     @Test
