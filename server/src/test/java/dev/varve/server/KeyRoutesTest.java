@@ -172,15 +172,6 @@ class KeyRoutesTest extends SharedServer {
     @CsvSource(
             delimiter = '|',
             value = {
-                "GET | If-None-Match: *",
-                "GET | If-None-Match: \"c3b1c-1\", \"c3b1c-2\"",
-                "GET | If-None-Match: \"c3b1c-1\" & If-None-Match: \"c3b1c-2\"",
-                "GET | If-None-Match: c3b1c-1",
-                "GET | If-None-Match: \"c3b1c-1-gzip\"",
-                "GET | If-Match: \"c3b1c-1\"",
-                "GET | If-Modified-Since: Thu, 01 Jan 1970 00:00:00 GMT",
-                "GET | If-None-Match: \"c3b1c-1\" & If-Modified-Since: Thu, 01 Jan 1970 00:00:00 GMT",
-                "GET | If-Range: \"c3b1c-1\"",
                 "PUT | If-None-Match: \"c3b1c-1\"",
                 "PUT | If-Match: \"c3b1c-1\", \"c3b1c-2\"",
                 "PUT | If-Match: * & If-None-Match: *",
@@ -194,6 +185,47 @@ class KeyRoutesTest extends SharedServer {
         store("conditions", "one");
         assertProblem(send(method + " /v1/key?key=conditions", "", headers.split(" & ")), 400, "malformed-request");
         assertThat(get("conditions").text()).isEqualTo("one");
+    }
+
+    /** RFC 9110, section 13. {@code TAG} stands for the ETag of the key without its quotation marks. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                304 | If-None-Match: *
+                304 | If-None-Match: W/"TAG"
+                304 | If-None-Match: "1-1", "TAG"
+                304 | If-None-Match: "TAG","1-999999", "a,b"
+                304 | If-None-Match: "1-1" & If-None-Match: "TAG"
+                304 | If-None-Match: "TAG" & If-Modified-Since: Thu, 01 Jan 1970 00:00:00 GMT
+                304 | If-None-Match: "TAG" & If-Match: "TAG"
+                200 | If-None-Match: "1-1", "1-2"
+                200 | If-None-Match: "TAG-gzip"
+                200 | If-None-Match: "0TAG"
+                200 | If-None-Match: TAG
+                200 | If-Modified-Since: Fri, 01 Jan 2100 00:00:00 GMT
+                200 | If-Unmodified-Since: Thu, 01 Jan 1970 00:00:00 GMT
+                200 | If-Range: "1-1" & Range: bytes=0-0
+                200 | If-Match: *
+                200 | If-Match: "1-1", "TAG"
+                412 | If-Match: "1-1"
+                412 | If-Match: W/"TAG"
+                412 | If-Match: "1-1" & If-None-Match: "TAG"
+                """)
+    void aReadEvaluatesItsConditions(int status, String headers) throws IOException {
+        for (String value : List.of("one", "x".repeat(100_000))) {
+            Answer stored = store("conditional", value);
+            String[] lines = headers.replace("TAG", token(stored)).split(" & ");
+
+            Answer read = get("conditional", lines);
+            client.send(head("HEAD /v1/key?key=conditional", String.join("\r\n", lines) + "\r\n"));
+
+            assertThat(read.status()).isEqualTo(status);
+            assertThat(client.answerWithoutBody().status()).isEqualTo(status);
+            if (status != 412) {
+                assertThat(tag(read)).isEqualTo(tag(stored));
+                assertThat(read.text()).isEqualTo(status == 200 ? value : "");
+            }
+            assertProblem(get("missing", lines), 404, "key-not-found");
+        }
     }
 
     // ---- Parameters ----

@@ -176,7 +176,6 @@ class KeysRoutesTest extends SharedServer {
     })
     void aMalformedQueryIs400(String query, String code) throws IOException {
         assertProblem(list(query), 400, code);
-        assertProblem(list("prefix=a", "If-None-Match: \"c3b1c-1\"\r\n"), 400, "malformed-request");
     }
 
     // ---- Deleting ----

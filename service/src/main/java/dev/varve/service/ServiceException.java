@@ -161,6 +161,8 @@ public final class ServiceException extends RuntimeException {
         };
         String message = failure.getMessage();
         return new ServiceException(
-                kind, message == null || message.isEmpty() ? failure.kind().toString() : OptionNames.ofServer(message), failure);
+                kind,
+                message == null || message.isEmpty() ? failure.kind().toString() : OptionNames.ofServer(message),
+                failure);
     }
 }

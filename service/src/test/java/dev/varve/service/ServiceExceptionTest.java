@@ -1,10 +1,10 @@
 package dev.varve.service;
 
-import java.lang.reflect.RecordComponent;
-import dev.varve.storage.StoreOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
+import java.lang.reflect.RecordComponent;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -31,14 +31,16 @@ class ServiceExceptionTest {
                         .matches("too much( \\(option --[a-z-]+\\))?; try again");
             }
         }
-        assertThat(shown("the limit is 9 (option maxBatchBytes)")).isEqualTo("the limit is 9 (option --max-batch-bytes)");
+        assertThat(shown("the limit is 9 (option maxBatchBytes)"))
+                .isEqualTo("the limit is 9 (option --max-batch-bytes)");
         assertThat(shown("older than 9 seconds (option snapshotAge)")).endsWith("(option --snapshot-age)");
         assertThat(shown("exceeds the limit of 9 (maxFrameBytes)")).endsWith("(option --max-batch-bytes)");
         assertThat(shown("may not write the key \"a (maxKeyBytes)\"")).contains("a (maxKeyBytes)");
     }
 
     private static String shown(String message) {
-        return String.valueOf(ServiceException.of(new StoreException(StoreException.Kind.TOO_LARGE, message)).getMessage());
+        return String.valueOf(ServiceException.of(new StoreException(StoreException.Kind.TOO_LARGE, message))
+                .getMessage());
     }
 
     @Test

@@ -34,7 +34,6 @@ final class BatchEndpoint {
 
     private static Endpoint.Handler batch(Parameters parameters) {
         WriteTerms terms = parameters.writes();
-        parameters.head().conditions().refuseAll();
         return (connection, request, json) -> connection.batches().begin(request, terms, json, BatchEndpoint::parse);
     }
 

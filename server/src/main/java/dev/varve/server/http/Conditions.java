@@ -6,8 +6,11 @@ import dev.varve.service.KeyValueService;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.Write;
 import io.netty.handler.codec.http.HttpHeaders;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,22 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
 
     private static final Conditions NONE = new Conditions(null, null, false, false);
     private static final String ANY = "*";
+
+    /** An entry of a list of ETags: the mark of a weak tag, and the text in quotation marks. */
+    private static final Pattern TAG = Pattern.compile("(W/)?\"([^\"]*)\"");
+
+    /** What a write demands of its resource. */
+    sealed interface Demand {
+
+        /** It does not exist. */
+        record Absent() implements Demand {}
+
+        /** It exists. */
+        record Exists() implements Demand {}
+
+        /** It has this revision. */
+        record Revision(RevisionToken token) implements Demand {}
+    }
 
     /** A condition of a write on the key that it changes. */
     @FunctionalInterface
@@ -63,21 +82,44 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
         return earlier == null ? value : earlier + "\n" + value;
     }
 
+    /** Returns whether there is an {@code If-Match} or an {@code If-None-Match}. */
+    boolean namesTags() {
+        return match != null || noneMatch != null;
+    }
+
     /**
-     * The revision that a read need not return, because the client has it; null if there is none.
+     * Evaluates {@code If-Match} of a read, with the strong comparison.
      *
-     * @throws ProblemException if there is any other condition
+     * @param tag the ETag of the resource, which exists, without quotation marks; null if it has none
      */
+    boolean holdsMatch(@Nullable String tag) {
+        return match == null || lists(match, tag, false);
+    }
+
+    /** Like {@link #holdsMatch} for {@code If-None-Match}, with the weak comparison. */
+    boolean holdsNoneMatch(@Nullable String tag) {
+        return noneMatch == null || !lists(noneMatch, tag, true);
+    }
+
+    private static boolean lists(String header, @Nullable String tag, boolean weak) {
+        return header.equals(ANY)
+                || TAG.matcher(header)
+                        .results()
+                        .anyMatch(each -> each.group(2).equals(tag) && (weak || each.group(1) == null));
+    }
+
+    /** The newest revision in {@code If-None-Match}, whose value a read need not fetch; null if there is none. */
     @Nullable
-    RevisionToken ofRead() {
-        if (equals(NONE)) {
-            return null;
-        }
-        RevisionToken known = isSingle() && noneMatch != null ? revision(noneMatch) : null;
-        if (known == null) {
-            throw refusal("A read takes only If-None-Match with one ETag, such as If-None-Match: \"c3b1c-812\".");
-        }
-        return known;
+    RevisionToken known() {
+        return noneMatch == null
+                ? null
+                : TAG.matcher(noneMatch)
+                        .results()
+                        .flatMap(each -> Stream.ofNullable(RevisionToken.parse(each.group(2)))
+                                // "c-07" is another ETag than "c-7".
+                                .filter(token -> token.toString().equals(each.group(2))))
+                        .max(Comparator.comparingLong(RevisionToken::revision))
+                        .orElse(null);
     }
 
     /**
@@ -88,21 +130,39 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
      */
     @Nullable
     OfWrite ofWrite(boolean isPut) {
+        return switch (demand(isPut, true)) {
+            case null -> null;
+            case Demand.Absent _ -> (write, key, service) -> write.ifAbsent(key);
+            case Demand.Exists _ -> (write, key, service) -> write.ifExists(key);
+            case Demand.Revision(RevisionToken token) ->
+                (write, key, service) -> write.ifRevision(key, service.revisionOf(token));
+        };
+    }
+
+    /**
+     * What a write demands of its resource; null if there is no condition.
+     *
+     * @param takesAbsent true if the route supports {@code If-None-Match: *}
+     * @param takesExists true if the route supports {@code If-Match: *}
+     * @throws ProblemException if the condition is neither one of these nor {@code If-Match} with one ETag
+     */
+    @Nullable
+    Demand demand(boolean takesAbsent, boolean takesExists) {
         if (equals(NONE)) {
             return null;
         }
-        if (isSingle() && isPut && ANY.equals(noneMatch)) {
-            return (write, key, service) -> write.ifAbsent(key);
+        if (isSingle() && takesAbsent && ANY.equals(noneMatch)) {
+            return new Demand.Absent();
         }
-        if (isSingle() && ANY.equals(match)) {
-            return (write, key, service) -> write.ifExists(key);
+        if (isSingle() && takesExists && ANY.equals(match)) {
+            return new Demand.Exists();
         }
         RevisionToken token = isSingle() && match != null ? revision(match) : null;
         if (token == null) {
-            throw refusal("This route takes only If-Match with * or one ETag, such as If-Match: \"c3b1c-812\""
-                    + (isPut ? ", or If-None-Match: *." : "."));
+            throw refusal("This route takes only If-Match with " + (takesExists ? "* or " : "")
+                    + "one ETag, such as If-Match: \"c3b1c-812\"" + (takesAbsent ? ", or If-None-Match: *." : "."));
         }
-        return (write, key, service) -> write.ifRevision(key, service.revisionOf(token));
+        return new Demand.Revision(token);
     }
 
     /**
@@ -112,7 +172,10 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
      */
     void refuseAll() {
         if (!equals(NONE)) {
-            throw refusal("This route takes no header that begins with If-.");
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_REQUEST,
+                    "This route takes no header that begins with If-.",
+                    "Send the request without the condition; nothing was changed.");
         }
     }
 

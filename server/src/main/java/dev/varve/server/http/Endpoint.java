@@ -1,5 +1,7 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.ProblemException;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import java.util.List;
@@ -17,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param needsStore true if requests are refused until the store is open
  * @param needsLeader true if the right {@code admin} is checked by the users that the leader knows, not only by those
  *     that this node knows; false to do without while there is no leader
+ * @param evaluatesConditions true if the parser and its handler obey or refuse all {@link Conditions} themselves;
+ *     otherwise {@link #parse} does
  * @param query the names of its query parameters; null to ignore unknown ones, as the first routes do
  * @param parser parses the parameters
  */
@@ -29,6 +33,7 @@ record Endpoint(
         Order order,
         boolean needsStore,
         boolean needsLeader,
+        boolean evaluatesConditions,
         @Nullable List<String> query,
         Parser parser) {
 
@@ -46,7 +51,7 @@ record Endpoint(
         /**
          * Parses the parameters.
          *
-         * @throws dev.varve.protocol.ProblemException if a parameter is missing or wrong
+         * @throws ProblemException if a parameter is missing or wrong
          */
         Handler parse(Parameters parameters);
     }
@@ -70,13 +75,23 @@ record Endpoint(
     /** An endpoint that writes keys. */
     static Endpoint write(String path, String method, OperationKind kind, BodyRule body, Parser parser) {
         return new Endpoint(
-                path, List.of(method), Permission.WRITE, kind, body, Order.PIPELINED, true, true, null, parser);
+                path, List.of(method), Permission.WRITE, kind, body, Order.PIPELINED, true, true, false, null, parser);
     }
 
     /** An endpoint for {@code GET} and {@code HEAD}, which reads something. */
     static Endpoint read(String path, Permission permission, OperationKind kind, Parser parser) {
         return new Endpoint(
-                path, List.of("GET", "HEAD"), permission, kind, BodyRule.NONE, Order.IN_TURN, true, true, null, parser);
+                path,
+                List.of("GET", "HEAD"),
+                permission,
+                kind,
+                BodyRule.NONE,
+                Order.IN_TURN,
+                true,
+                true,
+                false,
+                null,
+                parser);
     }
 
     /** An endpoint for a task of an administrator. */
@@ -95,23 +110,66 @@ record Endpoint(
                 Order.IN_TURN,
                 true,
                 true,
+                false,
                 null,
                 parser);
     }
 
     /** Returns a copy of this endpoint that also answers while the store is not open yet. */
     Endpoint withoutStore() {
-        return new Endpoint(path, methods, permission, kind, body, order, false, needsLeader, query, parser);
+        return new Endpoint(
+                path, methods, permission, kind, body, order, false, needsLeader, evaluatesConditions, query, parser);
     }
 
     /** Returns a copy of this endpoint that administrators can also use while the cluster has no leader. */
     Endpoint withoutLeader() {
-        return new Endpoint(path, methods, permission, kind, body, order, needsStore, false, query, parser);
+        return new Endpoint(
+                path, methods, permission, kind, body, order, needsStore, false, evaluatesConditions, query, parser);
     }
 
     /** Returns a copy of this endpoint that refuses all query parameters but these. */
     Endpoint only(String... parameters) {
         return new Endpoint(
-                path, methods, permission, kind, body, order, needsStore, needsLeader, List.of(parameters), parser);
+                path,
+                methods,
+                permission,
+                kind,
+                body,
+                order,
+                needsStore,
+                needsLeader,
+                evaluatesConditions,
+                List.of(parameters),
+                parser);
+    }
+
+    /** Returns a copy of this endpoint whose parser and handler evaluate the {@link Conditions}. */
+    Endpoint conditional() {
+        return new Endpoint(path, methods, permission, kind, body, order, needsStore, needsLeader, true, query, parser);
+    }
+
+    /**
+     * Parses a request. A condition or an {@code Idempotency-Key} is never ignored: a route that does not obey it
+     * refuses it. Reads need no such key, since they change nothing.
+     *
+     * @throws ProblemException if a parameter is missing or wrong, or the route does not support a header
+     */
+    Handler parse(Parameters parameters) {
+        Handler handler = parser.parse(parameters);
+        RequestHead head = parameters.head();
+        if (head.method().equals("GET") || head.headOnly()) {
+            return evaluatesConditions || !head.conditions().namesTags() ? handler : ConditionalRead.untagged(handler);
+        }
+        if (!evaluatesConditions) {
+            head.conditions().refuseAll();
+        }
+        if (head.idempotencyKey() != null && permission != Permission.WRITE) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_REQUEST,
+                    "This route takes no Idempotency-Key; only writes of keys do.",
+                    "Send the request without the header. If its answer is lost, read the state before you repeat it."
+                            + " Nothing was changed.");
+        }
+        return handler;
     }
 }

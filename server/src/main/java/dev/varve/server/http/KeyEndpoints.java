@@ -26,11 +26,14 @@ final class KeyEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.read(Routes.KEY, Permission.READ, OperationKind.READ, KeyEndpoints::get)
-                    .only(KEY, KEY64, CONSISTENCY, TIMEOUT),
+                    .only(KEY, KEY64, CONSISTENCY, TIMEOUT)
+                    .conditional(),
             Endpoint.write(Routes.KEY, "PUT", OperationKind.PUT, BodyRule.VALUE, KeyEndpoints::put)
-                    .only(KEY, KEY64, TTL, DURABILITY, TIMEOUT),
+                    .only(KEY, KEY64, TTL, DURABILITY, TIMEOUT)
+                    .conditional(),
             Endpoint.write(Routes.KEY, "DELETE", OperationKind.DELETE, BodyRule.NONE, KeyEndpoints::delete)
-                    .only(KEY, KEY64, DURABILITY, TIMEOUT),
+                    .only(KEY, KEY64, DURABILITY, TIMEOUT)
+                    .conditional(),
             Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.NONE, KeyEndpoints::increment)
                     .only(KEY, KEY64, BY, DURABILITY, TIMEOUT));
 
@@ -50,7 +53,7 @@ final class KeyEndpoints {
 
     private static Endpoint.Handler get(Parameters parameters) {
         byte[] key = parameters.keyOrKey64();
-        ReadTerms terms = parameters.reads(parameters.head().conditions().ofRead());
+        ReadTerms terms = parameters.reads(parameters.head().conditions().known());
         return (connection, request, body) -> connection.keys().get(request, key, terms, KeyHandler.ReadAnswer.TAGGED);
     }
 
@@ -83,7 +86,6 @@ final class KeyEndpoints {
     private static Endpoint.Handler increment(Parameters parameters) {
         byte[] key = parameters.keyOrKey64();
         WriteTerms terms = parameters.writes();
-        parameters.head().conditions().refuseAll();
         String text = parameters.query().optionalText(BY);
         long by = text == null ? 1 : ParameterText.number(BY, text);
         return (connection, request, body) ->

@@ -121,14 +121,22 @@ final class KeyHandler implements ValueReader, RangeReader {
 
     @Override
     public void unchanged(long keyRevision, long expiresInMillis) {
-        Request answered = present();
-        tag(keyRevision, expiresInMillis);
-        connection.send(
-                answered, connection.answers().notModified(allocator(), answered, connection.closesAfterThis(), tags));
+        if (!answeredByCondition(keyRevision, expiresInMillis)) {
+            throw new IllegalStateException("the known revision is one of If-None-Match");
+        }
+    }
+
+    private boolean answeredByCondition(long keyRevision, long expiresInMillis) {
+        return form == ReadAnswer.TAGGED
+                ? ConditionalRead.answered(connection, present(), keyRevision, expiresInMillis)
+                : ConditionalRead.answered(connection, present());
     }
 
     @Override
     public void length(int valueBytes, long keyRevision, long expiresInMillis, long revision, long lag) {
+        if (answeredByCondition(keyRevision, expiresInMillis)) {
+            return;
+        }
         Request answered = present();
         tag(keyRevision, expiresInMillis);
         if (wantsJson(answered)) {
@@ -143,6 +151,9 @@ final class KeyHandler implements ValueReader, RangeReader {
 
     @Override
     public void value(byte[] value, long keyRevision, long expiresInMillis, long revision, long lag) {
+        if (answeredByCondition(keyRevision, expiresInMillis)) {
+            return;
+        }
         Request answered = present();
         tag(keyRevision, expiresInMillis);
         boolean json = wantsJson(answered);

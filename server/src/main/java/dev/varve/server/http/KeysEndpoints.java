@@ -66,7 +66,6 @@ final class KeysEndpoints {
                 directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));
         RangeQuery query = keysOnly ? page.keysOnly() : page;
         ReadTerms terms = parameters.reads();
-        parameters.head().conditions().refuseAll();
         KeyHandler.RangeAnswer answer =
                 countOnly ? COUNT : page(!keysOnly, parameters.head().accept());
         return (connection, request, body) -> connection.keys().range(request, query, terms, answer);
@@ -82,7 +81,6 @@ final class KeysEndpoints {
     private static Endpoint.Handler delete(Parameters parameters) {
         RangeQuery range = parameters.rangeToDelete();
         WriteTerms terms = parameters.writes();
-        parameters.head().conditions().refuseAll();
         return (connection, request, body) ->
                 connection.submit(request, new Write().deleteRange(range), terms, DELETED);
     }

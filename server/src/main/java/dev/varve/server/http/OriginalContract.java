@@ -26,12 +26,20 @@ import java.util.List;
 final class OriginalContract {
 
     static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.write(Routes.PUT, "PUT", OperationKind.PUT, BodyRule.VALUE, OriginalContract::put),
-            Endpoint.read(Routes.READ, Permission.READ, OperationKind.READ, OriginalContract::read),
+            Endpoint.write(Routes.PUT, "PUT", OperationKind.PUT, BodyRule.VALUE, OriginalContract::put)
+                    .conditional(),
+            Endpoint.read(Routes.READ, Permission.READ, OperationKind.READ, OriginalContract::read)
+                    .conditional(),
             Endpoint.read(Routes.RANGE, Permission.READ, OperationKind.RANGE, OriginalContract::range),
             Endpoint.write(
-                    Routes.BATCH_PUT, "POST", OperationKind.BATCH_PUT, BodyRule.BATCH, OriginalContract::batchPut),
-            Endpoint.write(Routes.DELETE, "DELETE", OperationKind.DELETE, BodyRule.NONE, OriginalContract::delete));
+                            Routes.BATCH_PUT,
+                            "POST",
+                            OperationKind.BATCH_PUT,
+                            BodyRule.BATCH,
+                            OriginalContract::batchPut)
+                    .conditional(),
+            Endpoint.write(Routes.DELETE, "DELETE", OperationKind.DELETE, BodyRule.NONE, OriginalContract::delete)
+                    .conditional());
 
     private static final WriteAnswer PUT = WriteAnswer.okUnless(new Problem(
             ErrorCode.PRECONDITION_FAILED,

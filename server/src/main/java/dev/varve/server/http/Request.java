@@ -109,7 +109,7 @@ record Request(
                         : ParameterText.timeout(QueryParameters.TIMEOUT, timeout)
                                 .toNanos());
         Parameters parameters = new Parameters(head, query, resource, deadlineNanos, limits);
-        Endpoint.Handler handler = endpoint.parser().parse(parameters);
+        Endpoint.Handler handler = endpoint.parse(parameters);
         if (sender != null) {
             parameters.checkRights(sender, endpoint.permission());
         }

@@ -30,7 +30,8 @@ final class ServerEndpoints {
             Endpoint.read(Routes.LIVEZ, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::live)
                     .withoutStore(),
             Endpoint.read(Routes.READYZ, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::ready)
-                    .withoutStore(),
+                    .withoutStore()
+                    .conditional(),
             Endpoint.read(
                     Routes.METRICS, Permission.MONITOR, OperationKind.OTHER, parameters -> ServerEndpoints::metrics));
 
@@ -90,6 +91,9 @@ final class ServerEndpoints {
         boolean detailed = seesDetails(connection, request);
         if (unready != null) {
             connection.fail(request, detailed ? unready : new Problem(unready.code(), "", ""));
+            return;
+        }
+        if (ConditionalRead.answered(connection, request)) {
             return;
         }
         if (!detailed) {

@@ -1,8 +1,6 @@
 package dev.varve.server.http;
 
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
-import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.UserJson;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
@@ -24,15 +22,14 @@ final class UserEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.read("/v1/users", Permission.ADMIN, OperationKind.OTHER, parameters -> UserEndpoints::list),
-            Endpoint.read("/v1/users/{id}", Permission.ADMIN, OperationKind.OTHER, UserEndpoints::get),
-            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.DOCUMENT, UserEndpoints::put),
+            Endpoint.read("/v1/users/{id}", Permission.ADMIN, OperationKind.OTHER, UserEndpoints::get)
+                    .conditional(),
+            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.DOCUMENT, UserEndpoints::put)
+                    .conditional(),
             Endpoint.task("/v1/users/{id}", "DELETE", UserEndpoints::remove),
             Endpoint.task("/v1/users/{id}/secrets", "POST", UserEndpoints::addSecret),
             Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret),
             Endpoint.read("/v1/whoami", Permission.ANY_USER, OperationKind.OTHER, parameters -> UserEndpoints::whoami));
-
-    private static final String PUT_REMEDY = "Send If-None-Match: * to create a user, or If-Match with the ETag of an"
-            + " earlier answer to change one; nothing was changed.";
 
     private UserEndpoints() {}
 
@@ -44,11 +41,12 @@ final class UserEndpoints {
 
     private static Endpoint.Handler get(Parameters parameters) {
         String name = parameters.variable(0);
-        return (connection, request, body) -> show(connection, request, name);
-    }
-
-    private static void show(HttpConnection connection, Request request, String name) {
-        show(connection, request, connection.server().users().user(request.caller(), name));
+        return (connection, request, body) -> {
+            UserStatus user = connection.server().users().user(request.caller(), name);
+            if (!ConditionalRead.answered(connection, request, user.revision(), -1)) {
+                show(connection, request, user);
+            }
+        };
     }
 
     private static void show(HttpConnection connection, Request request, UserStatus user) {
@@ -71,7 +69,7 @@ final class UserEndpoints {
     private static Endpoint.Handler put(Parameters parameters) {
         String name = parameters.variable(0);
         boolean force = parameters.flag("force");
-        Expected expected = expected(parameters.head());
+        Conditions.Demand demand = parameters.head().conditions().demand(true, false);
         return (connection, request, json) -> {
             UserJson user = UserJson.parse(json);
             List<UserStatus.Grant> rights = user.rights().stream()
@@ -90,7 +88,7 @@ final class UserEndpoints {
                                     name,
                                     user.disabled(),
                                     rights,
-                                    expected,
+                                    expected(connection, demand),
                                     force,
                                     request.deadlineNanos(),
                                     (now, failure) -> {
@@ -101,22 +99,13 @@ final class UserEndpoints {
         };
     }
 
-    private static Expected expected(RequestHead head) {
-        String absent = head.conditions().noneMatch();
-        String match = head.conditions().match();
-        if (absent == null && match == null) {
-            return new Expected.Anything();
+    private static Expected expected(HttpConnection connection, Conditions.@Nullable Demand demand) {
+        if (demand instanceof Conditions.Demand.Revision(RevisionToken token)) {
+            boolean ofThisStore =
+                    token.incarnation() == connection.server().service().incarnation();
+            return new Expected.Unchanged(ofThisStore ? token.revision() : Long.MAX_VALUE);
         }
-        if (match == null && "*".equals(absent)) {
-            return new Expected.Absent();
-        }
-        RevisionToken token = absent == null && match != null && match.matches("\".+\"")
-                ? RevisionToken.parse(match.substring(1, match.length() - 1))
-                : null;
-        if (token == null) {
-            throw new ProblemException(ErrorCode.MALFORMED_REQUEST, "The condition is not supported.", PUT_REMEDY);
-        }
-        return new Expected.Unchanged(token.revision());
+        return demand == null ? new Expected.Anything() : new Expected.Absent();
     }
 
     private static Endpoint.Handler remove(Parameters parameters) {
