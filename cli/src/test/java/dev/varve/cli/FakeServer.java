@@ -50,6 +50,9 @@ public final class FakeServer implements AutoCloseable {
     /** The query of the last range. */
     public volatile String rangeQuery = "";
 
+    /** The incarnation in the revision of a range. */
+    public volatile String incarnation = "7";
+
     /** Values longer than this are refused. */
     public volatile int valueBytesMax = Integer.MAX_VALUE;
 
@@ -244,7 +247,7 @@ public final class FakeServer implements AutoCloseable {
         }
         byte[] limitText = query.get("limit");
         long limit = limitText == null ? Long.MAX_VALUE : Long.parseLong(new String(limitText, StandardCharsets.UTF_8));
-        exchange.getResponseHeaders().set("Varve-Revision", "7-1");
+        exchange.getResponseHeaders().set("Varve-Revision", incarnation + "-1");
         exchange.sendResponseHeaders(200, 0);
         OutputStream body = exchange.getResponseBody();
         JsonGenerator generator = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), body);

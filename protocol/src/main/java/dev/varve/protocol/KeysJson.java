@@ -64,8 +64,7 @@ public final class KeysJson {
         if (expiresInMillis < 0) {
             return lines ? END : EntriesJson.OBJECT_END;
         }
-        // Never less than a put accepts.
-        long millis = Math.max(expiresInMillis, ParameterText.TIME_TO_LIVE_MIN.toMillis());
+        long millis = Math.max(expiresInMillis, ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis());
         return JsonPieces.ascii("\",\"ttl\":\"" + millis + "ms\"}" + (lines ? "\n" : ""));
     }
 

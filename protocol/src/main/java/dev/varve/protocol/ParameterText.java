@@ -9,17 +9,24 @@ public final class ParameterText {
     /** The maximum timeout of a request. */
     public static final Duration TIMEOUT_MAX = Duration.ofMinutes(10);
 
-    /** The longest time for which something can be valid: about ten years. */
+    /** The longest time for which a secret can be valid: about ten years. */
     public static final Duration LIFETIME_MAX = Duration.ofDays(3_660);
 
-    /** The shortest time to live of a key. A key ends up to a second late, so less would mean little. */
-    public static final Duration TIME_TO_LIVE_MIN = Duration.ofMillis(500);
+    /** The shortest time to live that lists and exports show. Clients and servers of 0.2.0 refuse a shorter one. */
+    public static final Duration TIME_TO_LIVE_LISTED_MIN = Duration.ofMillis(500);
+
+    /**
+     * The longest time to live of a key: about 292,000 years. A store keeps deadlines as 64 bits of microseconds, so no
+     * key has more time left, whichever protocol has set it.
+     */
+    public static final Duration TIME_TO_LIVE_MAX = Duration.ofMillis(Long.MAX_VALUE / 1_000);
 
     private static final int DIGITS_MAX = 18;
     private static final int SHOWN_CHARACTERS_MAX = 40;
 
-    static final String TIME_TO_LIVE_REMEDY = "Give a whole number with the unit ms, s, m, h or d, from "
-            + TIME_TO_LIVE_MIN.toMillis() + "ms to " + LIFETIME_MAX.toDays() + "d, such as 30s.";
+    /** Says which times to live are valid. */
+    public static final String TIME_TO_LIVE_REMEDY = "Give a whole number with the unit ms, s, m, h or d, from 1ms to "
+            + TIME_TO_LIVE_MAX.toDays() + "d, such as 30s.";
 
     private ParameterText() {}
 
@@ -94,7 +101,7 @@ public final class ParameterText {
 
     /**
      * Parses how long a key lives, such as {@code 30s} or {@code 12h}: a whole number with the unit {@code ms},
-     * {@code s}, {@code m}, {@code h} or {@code d}, from {@link #TIME_TO_LIVE_MIN} to {@link #LIFETIME_MAX}.
+     * {@code s}, {@code m}, {@code h} or {@code d}, above 0 and at most {@link #TIME_TO_LIVE_MAX}.
      *
      * @return null if the text has another form
      */
@@ -109,9 +116,7 @@ public final class ParameterText {
             default -> 0;
         };
         long count = digits > 0 && digits <= DIGITS_MAX ? Long.parseLong(text.substring(0, digits)) : 0;
-        return millisPerUnit == 0
-                        || count > LIFETIME_MAX.toMillis() / millisPerUnit
-                        || count * millisPerUnit < TIME_TO_LIVE_MIN.toMillis()
+        return millisPerUnit == 0 || count == 0 || count > TIME_TO_LIVE_MAX.toMillis() / millisPerUnit
                 ? null
                 : Duration.ofMillis(count * millisPerUnit);
     }

@@ -308,14 +308,14 @@ class KeyRoutesTest extends SharedServer {
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"30", "s", "0s", "499ms", "-1s", "1.5s", "30 s", "30S", "3661d", "999999999999999999d", "1w"})
+            strings = {"30", "s", "0s", "0ms", "-1s", "1.5s", "30 s", "30S", "106751992d", "999999999999999999d", "1w"})
     void aTimeToLiveHasAUnitAndBounds(String ttl) throws IOException {
         assertProblem(send("PUT /v1/key?key=ttl&ttl=" + ttl.replace(" ", "%20"), "x"), 400, "malformed-parameter");
         assertProblem(get("ttl"), 404, "key-not-found");
     }
 
     @ParameterizedTest
-    @CsvSource({"500ms, 500", "3m, 180000", "12h, 43200000", "3660d, 316224000000"})
+    @CsvSource({"500ms, 500", "3m, 180000", "12h, 43200000", "36500d, 3153600000000", "365000d, 31536000000000"})
     void aTimeToLiveIsUnderstood(String ttl, long millis) throws IOException {
         assertThat(send("PUT /v1/key?key=unit&ttl=" + ttl, "x").status()).isEqualTo(204);
         String left = get("unit").header("varve-expires-in");

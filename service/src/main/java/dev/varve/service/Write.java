@@ -9,6 +9,7 @@ import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +31,7 @@ public final class Write {
 
     /** Sets the value of a key that ends after a time. */
     public Write put(byte[] key, byte[] value, Duration timeToLive) {
-        return compute(new ComputedChange.ExpiringPut(key, value, timeToLive.toNanos() / 1_000));
+        return compute(new ComputedChange.ExpiringPut(key, value, TimeUnit.MICROSECONDS.convert(timeToLive)));
     }
 
     /** Adds a number to a counter. The outcome has its new value. */

@@ -27,10 +27,13 @@ record CsvLayout(
     static final String KEY = "key";
     static final String VALUE = "value";
     static final String TTL = "ttl";
-    /** The same in base64; used where this cell is not empty. */
+    /** The same in base64; a row fills only one of the two. */
     static final String KEY64 = "key64";
 
     static final String VALUE64 = "value64";
+
+    /** Stands before base64 that begins with a plus sign, so that a spreadsheet does not take it for a formula. */
+    static final char TEXT_MARK = '\'';
 
     /** The header of an export. */
     static final List<String> NAMES = List.of(KEY, VALUE, TTL, KEY64, VALUE64);
@@ -154,9 +157,10 @@ record CsvLayout(
                 others.add(headerAt < 0 ? "" + (i + 1) : first.get(i));
             }
         }
-        String remark = "Columns, separated by "
-                + (sample.delimiter() == '\t' ? "tabs" : "'" + sample.delimiter() + "'")
+        String delimiter = sample.delimiter() == '\t' ? "tabs" : "'" + sample.delimiter() + "'";
+        String remark = "Columns, separated by " + delimiter
                 + ": " + String.join(", ", meanings) + "."
+                + (sample.hasBlanks() ? " Blanks behind " + delimiter + " are dropped." : "")
                 + (others.isEmpty() ? "" : " Not imported: " + show(others) + ".")
                 + (headerAt < 0 ? " The first line is an entry: " + show(first) + ". --header leaves it out." : "");
         int width = headerAt < 0 ? sample.width() : first.size();

@@ -45,8 +45,15 @@ final class CsvReader {
      *
      * @param bytes the content; nothing if it is too long
      * @param length its length, also if it is too long
+     * @param isQuoted whether it stands in quotation marks
+     * @param followsBlank whether a blank follows the delimiter before it
      */
-    record Cell(byte[] bytes, long length) {
+    record Cell(byte[] bytes, long length, boolean isQuoted, boolean followsBlank) {
+        /** Whether the content begins or ends with a blank that no quotation marks declare as intended. */
+        boolean hasBareBlank() {
+            return !isQuoted && bytes.length > 0 && (bytes[0] == ' ' || bytes[bytes.length - 1] == ' ');
+        }
+
         boolean isTooLong() {
             return length > bytes.length;
         }
@@ -129,8 +136,10 @@ final class CsvReader {
         while (peek() == ' ') {
             add(take());
         }
+        boolean followsBlank = cellLength > 0;
+        boolean isQuoted = peek() == '"';
         cellLength = skipsBlanks ? 0 : cellLength;
-        if (peek() == '"') {
+        if (isQuoted) {
             cellLength = 0;
             readQuoted();
         } else {
@@ -142,7 +151,7 @@ final class CsvReader {
         if (cell.length > BUFFER_BYTES) {
             cell = new byte[CELL_BYTES_MIN]; // Large ones are rare, and take memory that their values need.
         }
-        return new Cell(bytes, cellLength);
+        return new Cell(bytes, cellLength, isQuoted, followsBlank);
     }
 
     private void readQuoted() throws IOException {

@@ -17,9 +17,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param delimiter stands between columns
  * @param hasDelimiterRow whether the first row of the file, which is not among the rows here, only names the delimiter
+ * @param hasBlanks whether somebody typed a blank behind each delimiter, as in {@code a, b}
  * @param rows cells as text; the last row may be cut off if it is the only one
  */
-record CsvSample(char delimiter, boolean hasDelimiterRow, List<List<String>> rows) {
+record CsvSample(char delimiter, boolean hasDelimiterRow, boolean hasBlanks, List<List<String>> rows) {
 
     private static final char[] DELIMITERS = {',', ';', '\t'};
     private static final int ROWS_MAX = 100;
@@ -67,15 +68,13 @@ record CsvSample(char delimiter, boolean hasDelimiterRow, List<List<String>> row
 
     private static CsvSample read(String name, byte[] head, char delimiter, boolean hasDelimiterRow)
             throws IOException {
-        List<List<String>> rows = new ArrayList<>();
+        List<CsvReader.Row> rows = new ArrayList<>();
         CsvReader reader = new CsvReader(name, new ByteArrayInputStream(head), delimiter, head.length, false);
         boolean isCut = !SourceText.isWhole(head);
         try {
             CsvReader.Row row = reader.next();
             for (; row != null && rows.size() < ROWS_MAX; row = reader.next()) {
-                rows.add(row.cells().stream()
-                        .map(cell -> new String(cell.bytes(), UTF_8))
-                        .toList());
+                rows.add(row);
             }
             isCut &= row == null;
         } catch (Failure e) { // The head ends within quotation marks, or this is the wrong delimiter.
@@ -87,7 +86,29 @@ record CsvSample(char delimiter, boolean hasDelimiterRow, List<List<String>> row
         if (isCut && rows.size() > 1) {
             rows.removeLast();
         }
-        return new CsvSample(delimiter, hasDelimiterRow, rows);
+        boolean hasBlanks = hasBlanks(rows);
+        return new CsvSample(
+                delimiter,
+                hasDelimiterRow,
+                hasBlanks,
+                rows.stream().map(row -> texts(row, hasBlanks)).toList());
+    }
+
+    /** Empty and quoted cells mean the same without a blank before them, so they need none. */
+    private static boolean hasBlanks(List<CsvReader.Row> rows) {
+        List<CsvReader.Cell> cells =
+                rows.stream().flatMap(row -> row.cells().stream().skip(1)).toList();
+        return cells.stream().anyMatch(CsvReader.Cell::followsBlank)
+                && cells.stream().allMatch(cell -> cell.followsBlank() || cell.isQuoted() || cell.length() == 0);
+    }
+
+    private static List<String> texts(CsvReader.Row row, boolean hasBlanks) {
+        return row.cells().stream()
+                .map(cell -> {
+                    String text = new String(cell.bytes(), UTF_8);
+                    return hasBlanks && !cell.isQuoted() ? text.stripLeading() : text;
+                })
+                .toList();
     }
 
     /** How much the rows look like those of a table: they have several columns, and best all the same number. */
@@ -95,15 +116,6 @@ record CsvSample(char delimiter, boolean hasDelimiterRow, List<List<String>> row
         int wide = (int) rows.stream().filter(row -> row.size() > 1).count();
         boolean isEven = rows.stream().map(List::size).distinct().count() == 1;
         return wide == 0 ? 0 : 2 * wide + (isEven ? 1 : 0);
-    }
-
-    /** Whether somebody typed a blank behind each delimiter, as in {@code a, b}. */
-    boolean hasBlanks() {
-        List<String> cells = rows.stream()
-                .flatMap(row -> row.stream().skip(1))
-                .filter(cell -> !cell.isEmpty())
-                .toList();
-        return !cells.isEmpty() && cells.stream().allMatch(cell -> cell.startsWith(" "));
     }
 
     /** How many columns the first row has, without those that are empty everywhere; at least 2 if it has as many. */

@@ -10,8 +10,8 @@ import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table with the columns {@link CsvLayout#NAMES}. A key or value that text cannot hold stands in base64 in a column
- * of its own.
+ * A table with the columns {@link CsvLayout#NAMES}. A key or value that text cannot hold, or that a spreadsheet would
+ * compute, stands in base64 in a column of its own.
  */
 final class CsvSink implements Sink {
 
@@ -44,9 +44,9 @@ final class CsvSink implements Sink {
         out.write(',');
         out.write((entry.ttl() == null ? "" : entry.ttl().toMillis() + "ms").getBytes(UTF_8));
         out.write(',');
-        out.write(isKeyText ? EMPTY : Base64.getEncoder().encode(entry.key()));
+        writeBase64(isKeyText ? EMPTY : entry.key());
         out.write(',');
-        out.write(isValueText ? EMPTY : Base64.getEncoder().encode(entry.value()));
+        writeBase64(isValueText ? EMPTY : entry.value());
         out.write('\n');
         return null;
     }
@@ -58,13 +58,22 @@ final class CsvSink implements Sink {
                 return false;
             }
         }
-        return EntryJson.utf8(bytes) != null;
+        String text = EntryJson.utf8(bytes);
+        return text != null && !Formulas.isIn(text);
+    }
+
+    private void writeBase64(byte[] bytes) throws IOException {
+        byte[] base64 = Base64.getEncoder().encode(bytes);
+        if (base64.length > 0 && base64[0] == '+') {
+            out.write(CsvLayout.TEXT_MARK);
+        }
+        out.write(base64);
     }
 
     private void writeCell(byte[] cell) throws IOException {
         boolean isPlain = cell.length == 0 || (cell[0] != ' ' && cell[cell.length - 1] != ' ');
         for (int i = 0; i < cell.length && isPlain; i++) {
-            isPlain = cell[i] != ',' && cell[i] != '"' && cell[i] != '\n' && cell[i] != '\r';
+            isPlain = ",;\t\"\r\n".indexOf(cell[i]) < 0;
         }
         if (isPlain) {
             out.write(cell);

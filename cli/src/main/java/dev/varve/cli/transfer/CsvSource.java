@@ -13,6 +13,7 @@ import dev.varve.protocol.ParameterText;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,13 +24,15 @@ final class CsvSource implements Source {
     /** In base64, the longest value takes a third more. */
     private static final int CELL_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND / 3 * 4 + 4;
 
-    private static final CsvReader.Cell NO_CELL = new CsvReader.Cell(new byte[0], 0);
+    private static final CsvReader.Cell NO_CELL = new CsvReader.Cell(new byte[0], 0, false, false);
 
     private final SourceText text;
     private final byte[] prefix;
     private final CsvLayout layout;
     private final CsvReader reader;
     private long next;
+    private long rowsWithBlanks;
+    private long firstLineWithBlanks;
 
     CsvSource(SourceText text, byte[] prefix, CsvOptions options) throws IOException {
         this.text = text;
@@ -54,6 +57,14 @@ final class CsvSource implements Source {
     @Override
     public List<String> remarks() {
         return List.of(layout.remark());
+    }
+
+    @Override
+    public List<String> findings() {
+        return rowsWithBlanks == 0
+                ? List.of()
+                : List.of("In " + rowsWithBlanks + " rows, the key or value begins or ends with a blank, first in line "
+                        + firstLineWithBlanks + ". These blanks were stored.");
     }
 
     @Override
@@ -88,6 +99,11 @@ final class CsvSource implements Source {
         CsvReader.Cell key = cell(row, KEY);
         CsvReader.Cell value = cell(row, VALUE);
         CsvReader.Cell value64 = cell(row, VALUE64);
+        requireOneOf(row, KEY, KEY64);
+        requireOneOf(row, VALUE, VALUE64);
+        if ((key.hasBareBlank() || value.hasBareBlank()) && rowsWithBlanks++ == 0) {
+            firstLineWithBlanks = row.line();
+        }
         byte[] keyBytes = key.length() > 0 ? key.bytes() : decode(KEY64, cell(row, KEY64));
         if (keyBytes.length == 0) {
             throw new Failure(key.isTooLong() ? "The key is too long." : "The key is empty.");
@@ -104,9 +120,17 @@ final class CsvSource implements Source {
                 steps);
     }
 
+    private void requireOneOf(CsvReader.Row row, String text, String base64) {
+        if (cell(row, text).length() > 0 && cell(row, base64).length() > 0) {
+            throw new Failure("Both " + text + " and " + base64 + " are filled. Empty one of them.");
+        }
+    }
+
     private static byte[] decode(String column, CsvReader.Cell cell) {
+        byte[] bytes = cell.bytes();
+        boolean isMarked = bytes.length > 0 && bytes[0] == CsvLayout.TEXT_MARK;
         try {
-            return Base64.getDecoder().decode(cell.bytes());
+            return Base64.getDecoder().decode(isMarked ? Arrays.copyOfRange(bytes, 1, bytes.length) : bytes);
         } catch (IllegalArgumentException e) {
             throw new Failure("The column " + column + " is not valid base64: " + e.getMessage() + ".", e);
         }
@@ -116,8 +140,8 @@ final class CsvSource implements Source {
         String text = new String(cell.bytes(), UTF_8).strip();
         Duration ttl = text.isEmpty() ? null : ParameterText.timeToLive(text);
         if (ttl == null && !text.isEmpty()) {
-            throw new Failure("The ttl " + Keys.show(cell.bytes())
-                    + " is not a time from 500ms to 3660d with a unit, such as 30s.");
+            throw new Failure(
+                    "The ttl " + Keys.show(cell.bytes()) + " is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
         }
         return ttl;
     }

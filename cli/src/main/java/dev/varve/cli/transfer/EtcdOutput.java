@@ -1,7 +1,5 @@
 package dev.varve.cli.transfer;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.varve.cli.Failure;
 import dev.varve.client.Entry;
 import java.io.IOException;
@@ -29,15 +27,17 @@ final class EtcdOutput {
     /**
      * Returns a reader if the text has this form, else null.
      *
-     * @throws Failure if there are keys alone, which would replace values by empty ones
+     * @param emptyValues whether the user has said that all values may be empty
+     * @throws Failure if the whole text has keys alone, which would replace values by empty ones
      */
-    static @Nullable EtcdOutput of(SourceText text) throws IOException {
+    static @Nullable EtcdOutput of(SourceText text, boolean emptyValues) throws IOException {
         if (!begins(text.text())) {
             return null;
         }
-        String head = new String(text.head(), UTF_8);
-        if (head.contains("\"kvs\"") && !head.contains("\"value\"")) {
-            throw new Failure(text.name() + " has keys without values. Repeat etcdctl without --keys-only.");
+        // No base64 has these lengths, so the two can only be names of members.
+        if (!emptyValues && text.containsString("kvs") && !text.containsString("value")) {
+            throw new Failure(text.name() + " has keys without values. Repeat etcdctl without --keys-only, or add"
+                    + " --empty-values if all values are empty in etcd.");
         }
         return new EtcdOutput();
     }

@@ -34,7 +34,7 @@ final class Flight {
     private final Condition changed = lock.newCondition();
 
     @GuardedBy("lock")
-    private final Deque<Load> waiting = new ArrayDeque<>();
+    private final Deque<Item> waiting = new ArrayDeque<>();
 
     @GuardedBy("lock")
     private final Set<ByteBuffer> keys = new HashSet<>();
@@ -47,13 +47,6 @@ final class Flight {
 
     /** The first failure: nothing new is sent any more. Written under the lock. */
     private volatile @Nullable Throwable failure;
-
-    /**
-     * An item on its way.
-     *
-     * @param value the value, if it was read and the item cannot be part of a batch; else null
-     */
-    record Load(Item item, byte @Nullable [] value) {}
 
     /**
      * An empty flight.
@@ -84,20 +77,7 @@ final class Flight {
             if (failure == null) {
                 keys.add(key);
                 bytes += bytes(item);
-                waiting.addLast(new Load(item, null));
-                startWorker();
-            }
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    /** Gives back items that cannot be part of a batch, with their values: each goes alone. */
-    void putBack(List<Load> loads) {
-        lock.lock();
-        try {
-            for (Load load : loads) {
-                waiting.addFirst(load);
+                waiting.addLast(item);
                 startWorker();
             }
         } finally {
@@ -115,7 +95,7 @@ final class Flight {
 
     /** What a worker is to send next, in one request if possible; null if the worker is to end. */
     @Nullable
-    List<Load> take() {
+    List<Item> take() {
         lock.lock();
         try {
             if (failure != null || waiting.isEmpty()) {
@@ -123,15 +103,13 @@ final class Flight {
                 changed.signalAll();
                 return null;
             }
-            List<Load> batch = new ArrayList<>();
+            List<Item> batch = new ArrayList<>();
             long batchBytes = 0;
             do {
-                Load load = waiting.removeFirst();
-                batch.add(load);
-                batchBytes += load.value() != null ? BATCH_BYTES_MAX : bytes(load.item());
-            } while (!waiting.isEmpty()
-                    && waiting.getFirst().value() == null
-                    && batchBytes + bytes(waiting.getFirst().item()) < BATCH_BYTES_MAX);
+                Item item = waiting.removeFirst();
+                batch.add(item);
+                batchBytes += bytes(item);
+            } while (!waiting.isEmpty() && batchBytes + bytes(waiting.getFirst()) < BATCH_BYTES_MAX);
             changed.signalAll();
             return batch;
         } finally {

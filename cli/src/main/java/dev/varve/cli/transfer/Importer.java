@@ -4,17 +4,20 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
-import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
 import dev.varve.client.PutOptions;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
+import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.storage.StoreOptions;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,14 +26,14 @@ import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
 
 /**
- * Sends the items of a source, several requests at once. Items of text go in batches, since a batch costs the server
+ * Sends the items of a source, several requests at once. Items go in batches, since a batch costs the server
  * hardly more than a put. The last one of several items with the same key wins, also over interruptions.
  *
  * <p>One thread calls {@link #run}; the workers of the {@link Flight} are virtual threads.
  */
 final class Importer {
 
-    /** So many of the entries that the journal has are looked up, to notice that this is another store. */
+    /** So many of the entries that the journal has are looked up, to notice that they were deleted. */
     private static final int SAMPLES = 16;
 
     private static final int REFUSALS_SHOWN_MAX = 20;
@@ -45,6 +48,9 @@ final class Importer {
     private final AtomicLong sent = new AtomicLong();
     private final AtomicLong sentBytes = new AtomicLong();
     private final AtomicLong refused = new AtomicLong();
+
+    /** Whether the server is of 0.1.0, whose only batches are those of text without a time to live. */
+    private volatile boolean hasOnlyTextBatches;
 
     /**
      * What was done.
@@ -67,8 +73,9 @@ final class Importer {
             return new Ready(item, value, keyText, keyText == null ? null : EntryJson.utf8(value));
         }
 
-        boolean isText() {
-            return valueText != null;
+        /** Whether {@code /batchput}, which servers of all versions have, can store it. */
+        boolean isPlainText() {
+            return valueText != null && item.ttl() == null;
         }
     }
 
@@ -91,6 +98,8 @@ final class Importer {
         long skipped = 0;
         long sampleEvery = Math.max(1, journal.count() / SAMPLES);
         long count = 0;
+        long nextSample = 0;
+        byte[] probeKey = null;
         Exception sourceFailure = null;
         try {
             while (flight.failure() == null) {
@@ -106,11 +115,15 @@ final class Importer {
                     break;
                 }
                 count++;
+                if (probeKey == null && checkStore(item.key())) {
+                    probeKey = item.key();
+                }
                 if (!journal.contains(item)) {
                     flight.add(item);
                     continue;
                 }
-                if (skipped++ % sampleEvery == 0 && item.ttl() == null) { // Others may have ended.
+                if (skipped++ >= nextSample && !journal.mayHaveEnded(item, Instant.now())) {
+                    nextSample += sampleEvery;
                     checkPresence(item);
                 }
                 progress.step(item.steps());
@@ -121,7 +134,36 @@ final class Importer {
         flight.awaitEnd();
         rethrow(flight.failure());
         rethrow(sourceFailure);
+        if (probeKey != null) {
+            checkStore(probeKey); // The server may have come back from an outage with an empty directory.
+        }
         return new Result(sent.get(), sentBytes.get(), skipped, refused.get());
+    }
+
+    /**
+     * Shows the journal which store the server has. The revision of any read tells that; a key of the source is one
+     * that the user may read.
+     *
+     * @return false if the server does not take this key
+     */
+    private boolean checkStore(byte[] key) throws IOException {
+        while (key.length > 0) {
+            try (RangeReader reader =
+                    client.entries(RangeQuery.between(key, key).withKeysOnly())) {
+                outage.answered();
+                String revision = reader.revision();
+                journal.checkStore(revision.substring(0, Math.max(0, revision.indexOf('-'))), Instant.now());
+                return true;
+            } catch (RefusedException e) {
+                if (e.status() < 500) {
+                    break;
+                }
+                outage.pauseOrThrow(e);
+            } catch (VarveException e) {
+                outage.pauseOrThrow(e);
+            }
+        }
+        return false;
     }
 
     private void checkPresence(Item item) throws IOException {
@@ -145,30 +187,23 @@ final class Importer {
 
     /** Sends what waits until nothing does. */
     private void work() {
-        for (List<Flight.Load> loads = flight.take(); loads != null; loads = flight.take()) {
+        for (List<Item> items = flight.take(); items != null; items = flight.take()) {
             try {
-                send(loads);
+                send(items);
             } catch (Throwable e) { // An Error too, as of a file larger than the heap: the item was not sent.
                 flight.fail(e);
             }
         }
     }
 
-    private void send(List<Flight.Load> loads) throws IOException {
-        List<Ready> batch = new ArrayList<>(loads.size());
-        List<Flight.Load> others = new ArrayList<>();
-        for (Flight.Load load : loads) {
-            byte[] value = load.value() != null ? load.value() : read(load.item());
+    private void send(List<Item> items) throws IOException {
+        List<Ready> batch = new ArrayList<>(items.size());
+        for (Item item : items) {
+            byte[] value = read(item);
             if (value != null) {
-                Ready entry = Ready.of(load.item(), value);
-                if (entry.isText() || loads.size() == 1) {
-                    batch.add(entry);
-                } else {
-                    others.add(new Flight.Load(load.item(), value));
-                }
+                batch.add(Ready.of(item, value));
             }
         }
-        flight.putBack(others);
         if (!batch.isEmpty()) {
             put(batch);
         }
@@ -193,14 +228,24 @@ final class Importer {
 
     /** Stores the entries, or parts of them if the server refuses the whole, so that only the wrong one is left out. */
     private void put(List<Ready> entries) throws IOException {
+        boolean isPlainText = entries.stream().allMatch(Ready::isPlainText);
+        if (entries.size() > 1 && !isPlainText && hasOnlyTextBatches) {
+            for (Ready entry : entries) {
+                put(List.of(entry));
+            }
+            return;
+        }
         while (true) {
             try {
                 if (entries.size() == 1) {
                     put(entries.getFirst());
-                } else if (entries.stream().allMatch(entry -> entry.item().ttl() == null)) {
+                } else if (isPlainText) {
                     client.putBatch(json(entries));
                 } else {
-                    client.batch(jsonWithTtl(entries));
+                    WriteBatch batch = new WriteBatch();
+                    entries.forEach(entry -> batch.put(
+                            entry.item().key(), entry.value(), entry.item().ttl()));
+                    client.write(batch);
                 }
                 outage.answered();
                 acknowledged(entries);
@@ -216,6 +261,9 @@ final class Importer {
                     refuse(item, "The server refused " + Keys.show(item.key()) + ": " + why, e);
                     return;
                 } else {
+                    if (e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
+                        hasOnlyTextBatches = true;
+                    }
                     int half = entries.size() / 2;
                     put(entries.subList(0, half));
                     put(entries.subList(half, entries.size()));
@@ -234,24 +282,6 @@ final class Importer {
         } else {
             client.put(item.key(), entry.value(), PutOptions.defaults().withTtl(item.ttl()));
         }
-    }
-
-    private static byte[] jsonWithTtl(List<Ready> entries) {
-        ByteArrayOutputStream json = new ByteArrayOutputStream();
-        try (JsonGenerator generator = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), json)) {
-            generator.writeStartObject();
-            generator.writeArrayPropertyStart("do");
-            for (Ready entry : entries) {
-                generator.writeStartObject();
-                generator.writeName("put");
-                Item item = entry.item();
-                EntryJson.write(generator, new Entry(item.key(), entry.value(), item.ttl()));
-                generator.writeEndObject();
-            }
-            generator.writeEndArray();
-            generator.writeEndObject();
-        }
-        return json.toByteArray();
     }
 
     private static byte[] json(List<Ready> entries) {

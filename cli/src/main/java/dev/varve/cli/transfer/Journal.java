@@ -9,6 +9,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -17,12 +19,14 @@ import org.jspecify.annotations.Nullable;
  * Which items of a source the server has acknowledged: a file that an interrupted import leaves for the next run.
  *
  * <p>Lines of text, each with a CRC32C of what stands before it. The first line names the source and its state. The
- * others are ranges of ordinals, each with the sum of a mark for every item in it. Reading ends at the first line that
- * is not whole, and what follows it is cut off; so a torn or damaged journal only means that some entries are sent
- * again. It is therefore not forced to the disk either.
+ * next one has the incarnation of the store, and the time when the import into it began. The others are ranges of
+ * ordinals, each with the sum of a mark for every item in it. Reading ends at the first line that is not whole, and
+ * what follows it is cut off; so a torn or damaged journal only means that some entries are sent again. It is therefore
+ * not forced to the disk either.
  *
  * <pre>
- * varve import journal 2: zip of 15224 entries, 54321 bytes, 1700000000000 #1a2b3c4d
+ * varve import journal 3: zip of 15224 entries, 54321 bytes, 1700000000000 #1a2b3c4d
+ * store 677b0bfd6bec8399 2026-03-01T10:15:30Z #c4d5e6f7
  * 0-511 5f2a99c0de41b702 #5e6f7081
  * 513-600 91d0c3aa07f6e355 #92a3b4c5
  * </pre>
@@ -35,9 +39,13 @@ import org.jspecify.annotations.Nullable;
 final class Journal implements AutoCloseable {
 
     private static final String MAGIC = "varve import journal ";
-    private static final String HEADER = MAGIC + "2: ";
+    private static final String HEADER = MAGIC + "3: ";
+    private static final String STORE = "store ";
     private static final int PENDING_MAX = 512;
     private static final long FLUSH_NANOS = 200_000_000;
+
+    /** Allows for the time that a request takes, and for small steps of the clocks. */
+    private static final Duration END_MARGIN = Duration.ofMinutes(1);
 
     private final @Nullable Path file;
     private final @Nullable FileChannel channel;
@@ -49,6 +57,24 @@ final class Journal implements AutoCloseable {
     private Ordinals.Range beginning = acknowledged.beginning();
     /** The sum of the marks of those items of the beginning that this run has read. */
     private long marksRead;
+    /** Null until a server has answered. */
+    private @Nullable Target target;
+
+    /**
+     * The store that has acknowledged the items.
+     *
+     * @param began a time before the first of them was sent
+     */
+    private record Target(String incarnation, Instant began) {
+        static Target parse(String line) {
+            int space = line.lastIndexOf(' ');
+            return new Target(line.substring(STORE.length(), space), Instant.parse(line.substring(space + 1)));
+        }
+
+        String line() {
+            return seal(STORE + incarnation + " " + began);
+        }
+    }
 
     private Journal(@Nullable Path file, @Nullable FileChannel channel, Ticker ticker) {
         this.file = file;
@@ -108,6 +134,8 @@ final class Journal implements AutoCloseable {
             }
             if (header == null) {
                 header = line;
+            } else if (line.startsWith(STORE)) {
+                target = Target.parse(line);
             } else {
                 int dash = line.indexOf('-');
                 int space = line.indexOf(' ');
@@ -129,7 +157,7 @@ final class Journal implements AutoCloseable {
         from.truncate(end);
         from.position(end);
         if (end == 0) {
-            write(seal(HEADER + fingerprint) + lines(acknowledged));
+            write(seal(HEADER + fingerprint) + (target == null ? "" : target.line()) + lines(acknowledged));
         }
     }
 
@@ -163,6 +191,28 @@ final class Journal implements AutoCloseable {
             lines.append(seal(range.first() + "-" + range.last() + " " + Long.toHexString(range.marks())));
         }
         return lines.toString();
+    }
+
+    /**
+     * Records the store that the server has, or checks that it is still the one that acknowledged the items.
+     *
+     * @throws Failure if it is another one
+     */
+    synchronized void checkStore(String incarnation, Instant now) throws IOException {
+        if (target == null || acknowledged.count() == 0) {
+            target = new Target(incarnation, now);
+            write(target.line());
+        } else if (!target.incarnation().equals(incarnation)) {
+            throw new Failure("The server now has another store than the one that acknowledged " + acknowledged.count()
+                    + " entries (incarnation " + incarnation + " instead of " + target.incarnation()
+                    + "). Use --restart to import everything again.");
+        }
+    }
+
+    /** Whether the time to live of an acknowledged item may be over by now. */
+    synchronized boolean mayHaveEnded(Item item, Instant now) {
+        Duration ttl = item.ttl();
+        return ttl != null && (target == null || target.began().plus(ttl).isBefore(now.plus(END_MARGIN)));
     }
 
     /**

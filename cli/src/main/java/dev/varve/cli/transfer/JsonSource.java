@@ -30,9 +30,10 @@ final class JsonSource implements Source {
     private boolean inArray;
     private long next;
 
-    JsonSource(SourceText text, byte[] prefix) throws IOException {
+    /** @param emptyValues whether the output of etcdctl may lack all values */
+    JsonSource(SourceText text, byte[] prefix, boolean emptyValues) throws IOException {
         this.text = text;
-        this.etcd = EtcdOutput.of(text);
+        this.etcd = EtcdOutput.of(text, emptyValues);
         this.parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), text.text());
         this.prefix = prefix;
     }

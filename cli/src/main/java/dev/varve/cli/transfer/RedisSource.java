@@ -71,7 +71,6 @@ final class RedisSource implements Source {
 
     private final Map<String, Long> others = new TreeMap<>();
     private final List<String> named = new ArrayList<>();
-    private long shortened;
 
     /**
      * Connects.
@@ -270,11 +269,12 @@ final class RedisSource implements Source {
             items.add(Item.unreadable(next++, 1, "Redis has an empty key, which Varve does not take."));
             return;
         }
-        long millisMax = ParameterText.LIFETIME_MAX.toMillis();
-        shortened += millis > millisMax ? 1 : 0;
         Duration ttl = millis < 0
                 ? null
-                : Duration.ofMillis(Math.clamp(millis, ParameterText.TIME_TO_LIVE_MIN.toMillis(), millisMax));
+                : Duration.ofMillis(Math.clamp(
+                        millis,
+                        ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis(),
+                        ParameterText.TIME_TO_LIVE_MAX.toMillis()));
         items.add(Item.of(next++, whole, bytes, ttl, 1 + steps));
         steps = 0;
     }
@@ -330,9 +330,6 @@ final class RedisSource implements Source {
             others.forEach((type, count) -> counts.add(count + " " + type));
             findings.add("Left out, because they are not strings: " + String.join(", ", counts) + ", such as "
                     + String.join(", ", named) + ".");
-        }
-        if (shortened > 0) {
-            findings.add(shortened + " keys end in more than ten years. Here they end after ten.");
         }
         return findings;
     }

@@ -43,6 +43,12 @@ final class SourceOptions {
             description = "Prefix to put before every key.")
     private String prefix = "";
 
+    @Option(
+            names = "--empty-values",
+            description = "etcd: import a dump in which no key has a value. By default it is refused, since"
+                    + " 'etcdctl get --keys-only' prints the same.")
+    private boolean emptyValues;
+
     @Mixin
     private CsvOptions csv = new CsvOptions();
 
@@ -90,8 +96,7 @@ final class SourceOptions {
                     + chosen.name().toLowerCase(Locale.ROOT) + " cannot read it.");
         }
         return switch (chosen) {
-            case NDJSON -> new JsonSource(text(console), prefixBytes);
-            case CSV -> csv(text(console), prefixBytes);
+            case NDJSON, CSV -> entries(text(console), chosen, prefixBytes);
             case DIR -> new DirectorySource(path, prefixBytes);
             case ZIP -> zip(path, prefixBytes, keepGoing);
         };
@@ -132,9 +137,11 @@ final class SourceOptions {
         }
     }
 
-    private Source csv(SourceText text, byte[] prefixBytes) throws IOException {
+    private Source entries(SourceText text, TransferFormat chosen, byte[] prefixBytes) throws IOException {
         try {
-            return new CsvSource(text, prefixBytes, csv);
+            return chosen == TransferFormat.CSV
+                    ? new CsvSource(text, prefixBytes, csv)
+                    : new JsonSource(text, prefixBytes, emptyValues);
         } catch (IOException | RuntimeException e) {
             text.close();
             throw e;

@@ -1,5 +1,10 @@
 package dev.varve.cli.transfer;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.TextInput;
@@ -7,8 +12,14 @@ import java.io.BufferedInputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.SequenceInputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.LongConsumer;
 
 /** The text of a source, which gzip may have compressed: UTF-8 whose beginning can be seen before it is read. */
@@ -19,9 +30,12 @@ final class SourceText implements AutoCloseable {
 
     private final String name;
     private final Counted in;
-    private final BufferedInputStream text;
     private final String state;
     private final long size;
+    /** Temporary files with text that {@link #containsString} has read ahead. */
+    private final List<FileChannel> readAhead = new ArrayList<>();
+
+    private BufferedInputStream text;
     private long reported;
 
     /** Counts what is read, and so tells how far the source is. */
@@ -108,6 +122,36 @@ final class SourceText implements AutoCloseable {
         return head;
     }
 
+    /**
+     * Returns whether the text contains a word in quotation marks, before any of it is read. What must be read beyond
+     * the {@link #head} to know this is kept in a temporary file, since a pipe gives it only once. Afterwards, ask for
+     * {@link #text} again.
+     */
+    boolean containsString(String word) throws IOException {
+        String wanted = '"' + word + '"';
+        byte[] head = head();
+        boolean found = new String(head, ISO_8859_1).contains(wanted);
+        if (found || isWhole(head)) {
+            return found;
+        }
+        FileChannel kept =
+                FileChannel.open(Files.createTempFile("varve-import-", ".json"), READ, WRITE, DELETE_ON_CLOSE);
+        readAhead.add(kept);
+        OutputStream out = Channels.newOutputStream(kept);
+        String end = "";
+        for (boolean ended = false; !found && !ended; ) {
+            byte[] part = text.readNBytes(HEAD_BYTES);
+            ended = part.length < HEAD_BYTES;
+            out.write(part);
+            String seen = end + new String(part, ISO_8859_1);
+            found = seen.contains(wanted);
+            end = seen.substring(Math.max(0, seen.length() - wanted.length()));
+        }
+        text = new BufferedInputStream(
+                new SequenceInputStream(Channels.newInputStream(kept.position(0)), text), HEAD_BYTES);
+        return found;
+    }
+
     /** Whether {@link #head} is the whole text. */
     static boolean isWhole(byte[] head) {
         return head.length < HEAD_BYTES;
@@ -133,5 +177,8 @@ final class SourceText implements AutoCloseable {
     @Override
     public void close() throws IOException {
         in.close();
+        for (FileChannel kept : readAhead) {
+            kept.close();
+        }
     }
 }

@@ -86,6 +86,9 @@ class CsvTest {
                 "key,value\na,1\nb,ü\n",
                 "Value;Comment; KEY \n1;x;a\nü;;b\n",
                 "a, 1\nb, ü\n   \n",
+                "key, value\na, 1\nb, \"ü\"\n",
+                "a,\"1\"\nb, ü\n",
+                "a, 1, \nb, ü, \n",
                 "My keys;;\n\nkey;value;ttl\na;1;\nb;ü;\n",
                 "key,value,key64,value64\na,,,MQ==\n,ü,Yg==,\n"
             })
@@ -159,6 +162,54 @@ class CsvTest {
     }
 
     @Test
+    void blanksAreDroppedOrKeptAndImportSaysWhich() throws IOException {
+        assertThat(imported("key, value\nprice, 35\ncolours, \" red, green\"\n"))
+                .isEqualTo("colours= red, green price=35");
+        assertThat(shell.err()).contains("Blanks behind ',' are dropped.");
+        assertThat(imported("a,1\nb, 2\nc ,3\nd,\" 4\"\n")).isEqualTo("a=1 b= 2 c =3 d= 4");
+        assertThat(shell.err()).contains("In 2 rows, the key or value begins or ends with a blank", "line 2");
+        assertThat(imported("a,\" 1\"\nb,2\n")).isEqualTo("a= 1 b=2");
+        assertThat(shell.err()).doesNotContainIgnoringCase("blank");
+    }
+
+    @Test
+    void textBesideBase64IsRefused() throws IOException {
+        String header = "key,value,ttl,key64,value64\n";
+        assertThat(refused(header + "a,new,,,/w==\n")).contains("line 2: Both value and value64 are filled");
+        assertThat(refused(header + "a,1,,/w==,\n")).contains("line 2: Both key and key64 are filled");
+    }
+
+    @Test
+    void noCellOfAnExportBeginsAFormula() throws IOException {
+        List<byte[]> formulas = new ArrayList<>();
+        for (String text : List.of(
+                "=1+1", "@SUM(1)", "+1+A1", "-1+A1", "-", "-1.2.3", " =1", "\t=1", "\r=1", "＝1", "a;=1", "a\n\"=1")) {
+            formulas.add(text.getBytes(UTF_8));
+        }
+        formulas.add(new byte[] {(byte) 0xF8, 0}); // Its base64 begins with a plus sign.
+        formulas.forEach(formula -> server.entries.put(formula, formula));
+        assertThat(shell.run("export", "-", "--format=csv", "--url", server.url()))
+                .isEqualTo(ExitCode.OK);
+        assertThat(shell.out().lines().skip(1)).allMatch(row -> row.matches(",,,(['A-Za-z0-9/][^,]*),\\1"));
+        imported(shell.out());
+        assertThat(server.entries).hasSameSizeAs(formulas);
+        formulas.forEach(formula -> assertThat(server.entries.get(formula)).isEqualTo(formula));
+    }
+
+    @Test
+    void numbersStayReadableAndOlderExportsKeepTheirMeaning() throws IOException {
+        String header = "key,value,ttl,key64,value64\n";
+        String readable = header + "-5,+1.25,,,\na,'=1,,,\nb,\"x=1;y - 2\",,,\n";
+        imported(readable);
+        assertThat(shell.run("export", "-", "--format=csv", "--url", server.url()))
+                .isEqualTo(ExitCode.OK);
+        assertThat(shell.out()).isEqualTo(readable);
+        assertThat(imported(header + "=a,=1+1,,,\nb,'@x,,,\n")).isEqualTo("=a==1+1 b='@x");
+        imported(header + "c,,,,+AA=\n");
+        assertThat(server.entries.get("c".getBytes(UTF_8))).containsExactly(0xF8, 0);
+    }
+
+    @Test
     void wrongQuotationMarksAreNamedByTheirLine() throws IOException {
         for (String text : List.of("a,1\r\nb,\"2\r\n\r\n", "a,1\n\"b\" b,2\n")) {
             imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--restart");
@@ -214,7 +265,7 @@ class CsvTest {
         for (int i = 0; i < bytes.length; i++) {
             bytes[i] = random.nextInt(20) == 0
                     ? (byte) random.nextInt()
-                    : (byte) "\",;\r\n\t ab".charAt(random.nextInt(9));
+                    : (byte) "\",;\r\n\t ab=-'1".charAt(random.nextInt(13));
         }
         return bytes;
     }

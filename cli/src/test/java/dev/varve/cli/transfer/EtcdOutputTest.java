@@ -8,6 +8,7 @@ import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Base64;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
@@ -53,6 +54,26 @@ class EtcdOutputTest {
             String several = "\n " + output() + output().replace("\"key\":\"", "\"key\":\"eC8v");
             assertImport(server, several, ExitCode.OK, "Imported 8 entries");
             assertImport(server, "{\"header\":{\"cluster_id\":14841639068965178418}}", ExitCode.OK, "Imported 0");
+        }
+    }
+
+    @Test
+    void theWholeInputDecidesWhetherValuesAreMissing() throws IOException {
+        StringBuilder markers = new StringBuilder();
+        for (int i = 0; i < 2000; i++) {
+            String key = Base64.getEncoder().encodeToString(("/active/" + i).getBytes(UTF_8));
+            markers.append("{\"key\":\"" + key + "\",\"create_revision\":2,\"mod_revision\":2,\"version\":1},");
+        }
+        String dump = output().replace("\"kvs\":[", "\"kvs\":[" + markers);
+        String keysOnly = dump.replaceAll(",\"value\":\"[^\"]*\"", "");
+        try (FakeServer server = new FakeServer()) {
+            assertImport(server, keysOnly, ExitCode.FAILED, "--keys-only", "--empty-values");
+            assertThat(server.entries).isEmpty();
+            assertImport(server, dump, ExitCode.OK, "Imported 2004 entries");
+            assertThat(server.entries.get("session/1".getBytes(UTF_8))).isEqualTo("ann".getBytes(UTF_8));
+            assertThat(shell.input(keysOnly.getBytes(UTF_8)).run("import", "-", "--empty-values", "-u", server.url()))
+                    .isEqualTo(ExitCode.OK);
+            assertThat(server.entries.values()).hasSize(2004).allMatch(value -> value.length == 0);
         }
     }
 }

@@ -31,7 +31,7 @@ class JsonFormsTest {
     private String read(byte[] content) throws IOException {
         Path file = Files.write(directory.resolve("in"), content);
         StringBuilder entries = new StringBuilder();
-        try (Source source = new JsonSource(SourceText.file(file, read -> {}), new byte[0])) {
+        try (Source source = new JsonSource(SourceText.file(file, read -> {}), new byte[0], false)) {
             for (Item item = source.next(); item != null; item = source.next()) {
                 entries.append(new String(item.key(), UTF_8))
                         .append('=')
@@ -87,7 +87,7 @@ class JsonFormsTest {
                 return super.read(bytes, offset, Math.min(length, first.length - pos % first.length));
             }
         };
-        try (Source source = new JsonSource(SourceText.stream("it", pipe), new byte[0])) {
+        try (Source source = new JsonSource(SourceText.stream("it", pipe), new byte[0], false)) {
             for (int i = 0; i < 4; i++) {
                 assertThat(source.next()).isNotNull();
             }
@@ -122,11 +122,11 @@ class JsonFormsTest {
     @Test
     void aWrongEncodingOrPackerIsNamedBeforeThereIsAnItem() throws IOException {
         Path file = Files.write(directory.resolve("in"), LINES.getBytes(ISO_8859_1));
-        assertThatThrownBy(() -> new JsonSource(SourceText.file(file, read -> {}), new byte[0]))
+        assertThatThrownBy(() -> new JsonSource(SourceText.file(file, read -> {}), new byte[0], false))
                 .isInstanceOf(Failure.class)
                 .hasMessageContaining("line 2: the text is not valid UTF-8");
         Files.write(file, new byte[] {(byte) 0xFD, '7', 'z', 'X', 'Z', 0});
-        assertThatThrownBy(() -> new JsonSource(SourceText.file(file, read -> {}), new byte[0]))
+        assertThatThrownBy(() -> new JsonSource(SourceText.file(file, read -> {}), new byte[0], false))
                 .isInstanceOf(Failure.class)
                 .hasMessageContaining("xz -dc");
     }

@@ -152,7 +152,6 @@ class RedisImportTest {
                 .contains("Another database has 1 keys: redis://" + place + "/5")
                 .contains("Imported 3002 entries")
                 .contains("not strings: 1 hash, 1 list, such as ", "'user:1'", "'jobs'")
-                .contains("1 keys end in more than ten years")
                 .doesNotContain("s3cret");
         Map<String, Entry> stored = stored();
         assertThat(stored).hasSize(3002);
@@ -163,6 +162,8 @@ class RedisImportTest {
         }
         assertThat(Objects.requireNonNull(stored.get("r/session")).ttl())
                 .isBetween(Duration.ofSeconds(400), Duration.ofSeconds(500));
+        assertThat(Objects.requireNonNull(stored.get("r/century")).ttl())
+                .isBetween(Duration.ofSeconds(2_999_999_000L), Duration.ofSeconds(3_000_000_000L));
 
         shell.environment.put("REDISCLI_AUTH", "s3cret");
         assertThat(importFrom("redis://" + place + "/5")).as(shell.err()).isEqualTo(ExitCode.OK);

@@ -193,10 +193,15 @@ class TransferTest {
     }
 
     private void restartOnceStopped() {
+        restartOnceStopped(server.incarnation);
+    }
+
+    private void restartOnceStopped(String incarnation) {
         try {
             while (!server.isStopped()) {
                 Thread.sleep(5);
             }
+            server.incarnation = incarnation;
             server.restart();
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
@@ -212,6 +217,16 @@ class TransferTest {
         assertThat(varve("import", in.toString())).as(shell.err()).isEqualTo(ExitCode.OK);
         restarter.join();
         assertThat(stored()).isEqualTo(shown(files));
+    }
+
+    @Test
+    void anImportFailsIfTheServerComesBackWithAnotherStore() throws Exception {
+        Path in = tree(files(100));
+        server.stopAtPut = 50;
+        Thread restarter = Thread.ofVirtual().start(() -> restartOnceStopped("8"));
+        assertThat(varve("import", in.toString())).isEqualTo(ExitCode.FAILED);
+        restarter.join();
+        assertThat(shell.err()).contains("another store", "--restart");
     }
 
     @Test
