@@ -12,6 +12,11 @@
   <name>Varve: Server</name>
   <description>One process: listeners, metrics, lifecycle.</description>
 
+  <properties>
+    <!-- The tests often wait. They share static state, so they run in two JVMs and not in two threads. -->
+    <forkCount>2</forkCount>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>

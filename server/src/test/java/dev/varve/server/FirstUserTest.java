@@ -12,6 +12,7 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ class FirstUserTest {
     private Path directory;
 
     @Test
+    @Tag("proof")
     void aNewClusterIsClosedFromItsFirstRequestOn() throws IOException {
         Queue<Integer> statuses = new ConcurrentLinkedQueue<>();
         FirstAdministrator ann = new FirstAdministrator("ann", SECRET);

@@ -28,6 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -283,6 +284,7 @@ class LifecycleTest {
 
     /** Each client compares with a map of its own keys, while small memtables are flushed below. */
     @Test
+    @Tag("proof")
     void manyClientsSeeWhatTheyWrote() throws Exception {
         StoreOptions small = StoreOptions.defaults().withMemtableBytes(64 << 10).withCheckpoint(256 << 10, 2_000);
         try (VarveServer server =

@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -165,6 +166,7 @@ class SlowClientTest {
 
     /** The sizes differ, so that some of the answers end while the system's buffers are full. */
     @Test
+    @Tag("proof")
     void slowClientsGetAllOfTheirLastAnswersFromAServerThatStops() throws Exception {
         VarveServer running = start(options().timeouts(Timeouts.defaults().withShutdown(Duration.ofSeconds(20))));
         int piece = 40_000;
@@ -259,6 +261,7 @@ class SlowClientTest {
 
     /** Each of them holds one value at a time, and is counted for it. */
     @Test
+    @Tag("proof")
     void rangesOfLargeValuesWaitForMemoryAndAreWholeAllTheSame() throws Exception {
         VarveServer running = start(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
         int values = 3;
@@ -317,6 +320,7 @@ class SlowClientTest {
     }
 
     @Test
+    @Tag("proof")
     void shortAnswersThatSlowClientsDoNotTakeHoldWhatTheyAreLong() throws IOException {
         VarveServer running = start(options().timeouts(timeouts()));
         running.store().put("a".getBytes(US_ASCII), new byte[300]);

@@ -19,12 +19,14 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A copy that is kept by a range and watches equals the store, whatever happens to the nodes. */
 @Timeout(180)
+@Tag("proof")
 class WatchCopyTest {
 
     private static final String LAST = "last";

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -174,6 +175,7 @@ class WatchTest {
 
     /** What the log no longer has is announced by 410 or by the end of the watch. All other changes arrive. */
     @Test
+    @Tag("proof")
     void aWatchWhileTheLogIsCompactedAtEachRevisionMissesNothingInSilence() throws Exception {
         VarveServer running = start(
                 StoreOptions.defaults().withSegmentBytes(256 * KIB).withLogRetentionBytes(256 * KIB),
@@ -227,6 +229,7 @@ class WatchTest {
     }
 
     @Test
+    @Tag("proof")
     void anIdleWatchGetsProgressAndHeartbeatsAndOutlivesTheTimeouts() throws IOException {
         VarveServer running = start();
         Store store = running.store();

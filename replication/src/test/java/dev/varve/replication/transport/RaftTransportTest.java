@@ -28,6 +28,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -137,6 +138,7 @@ class RaftTransportTest {
 
     /** As when its machine is off. JRaft calls under the lock of its node. */
     @Test
+    @Tag("proof")
     void aPeerThatDoesNotAnswerCostsOnlyTheFirstCallerTime() throws Exception {
         long patienceMillis = 3000;
         TransportOptions options = new TransportOptions(16 << 20, 1024, 64 << 20, 256, (int) patienceMillis);

@@ -18,6 +18,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Random commands get the same replies from Varve and from {@code redis-server} 7.0. Skipped if that program is
  * missing. {@code -Dvarve.redis.commands} and {@code -Dvarve.redis.seed} set how many commands there are, and which.
  */
+@Tag("proof")
 class RedisComparisonTest {
 
     private static final int COMMANDS = Integer.getInteger("varve.redis.commands", 20_000);

@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -146,6 +147,7 @@ class RepliesTest {
     /** Skipped if the Debian package redis-server is missing. */
     @ParameterizedTest
     @ValueSource(ints = {1, 16})
+    @Tag("proof")
     void redisBenchmarkGetsNoErrors(int pipelined) throws Exception {
         int port = Objects.requireNonNull(server.respAddress()).getPort();
         String command = "redis-benchmark -p " + port + " -t ping,set,get,incr,mset -n 1000 -c 10 -q -P " + pipelined;
@@ -211,6 +213,7 @@ class RepliesTest {
     }
 
     @Test
+    @Tag("proof")
     void keysThatAreTooManyForOneReplyNeedAScan() throws Exception {
         assertThat(client.call("RESET")).isEqualTo("+RESET");
         String longest = "x".repeat(4090);

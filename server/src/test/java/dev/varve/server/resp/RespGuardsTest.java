@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -105,6 +106,7 @@ class RespGuardsTest {
     }
 
     @Test
+    @Tag("proof")
     void repliesThatNobodyReadsTakeLittleMemory() throws Exception {
         int commands = 10_000;
         other.call("SET", "large", "x".repeat(20_000));

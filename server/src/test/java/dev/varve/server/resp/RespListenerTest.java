@@ -26,6 +26,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -98,6 +99,7 @@ class RespListenerTest {
     }
 
     @Test
+    @Tag("proof")
     void pipelinedCommandsAreAnsweredInOrder() throws Exception {
         StringBuilder sent = new StringBuilder();
         for (int i = 0; i < 1000; i++) {

@@ -12,9 +12,12 @@ public final class FreePort {
     private static final int FIRST = 20_000;
     private static final int COUNT = 10_000;
 
-    /** Each process starts at another port and counts upwards, so that no port is found again soon. */
+    /**
+     * Each process starts at another port and counts upwards, so that no port is found again soon. The factor is COUNT
+     * divided by the golden ratio, so processes with neighbouring IDs start far apart.
+     */
     private static final AtomicInteger NEXT =
-            new AtomicInteger((int) (ProcessHandle.current().pid() * 97 % COUNT));
+            new AtomicInteger((int) (ProcessHandle.current().pid() * 6_181 % COUNT));
 
     private FreePort() {}
 
