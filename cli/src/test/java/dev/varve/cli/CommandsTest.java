@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -190,6 +191,7 @@ class CommandsTest {
     }
 
     @Test
+    @Tag("proof")
     void aServerWithoutTlsIsNotTakenForAbsent() {
         String secure = server.url().replace("http:", "https:");
         assertThat(shell.run("put", "k", "v", "--url", secure)).isEqualTo(ExitCode.FAILED);

@@ -78,11 +78,14 @@ class SecureConnectionTest {
             assertThat(shell.run("cluster", "status", "--url", url)).isEqualTo(ExitCode.OK);
             assertThat(shell.out()).contains("https://127.0.0.1:");
             for (String workload : new String[] {"put", "range"}) {
+                // One range spans many TLS records, and encryption is slow without the optimizing compiler.
+                int operations = workload.equals("range") ? 16 : 500;
                 assertThat(shell.run(
                                 "bench",
                                 workload,
                                 "--url=" + url,
-                                "--operations=500",
+                                "--operations=" + operations,
+                                "--clients=8",
                                 "--keys=1000",
                                 "--warm-up=50ms",
                                 "--value-size=3000"))

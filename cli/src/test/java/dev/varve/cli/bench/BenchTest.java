@@ -23,6 +23,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.core.JsonParser;
@@ -179,6 +180,7 @@ class BenchTest {
     }
 
     @Test
+    @Tag("proof")
     void failuresAreCountedByKindAndMakeTheCommandFail() throws IOException {
         try (FakeServer server = new FakeServer()) {
             server.valueBytesMax = 10;

@@ -26,6 +26,7 @@ import java.util.Locale;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -74,6 +75,7 @@ class AuditTest {
      */
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("proof")
     void aFloodOfWrongSecretsHarmsNobody(@TempDir Path directory) throws Exception {
         int seconds = Integer.getInteger("varve.flood.seconds", 2);
         ListAppender<ILoggingEvent> log = new ListAppender<>();

@@ -89,6 +89,7 @@ class ServeProcessTest {
     }
 
     @Test
+    @Tag("proof")
     void itServesKeepsAndStopsInOrder() throws Exception {
         String data = directory.resolve("data").toString();
         Process first = start("--data", data, "--http", "127.0.0.1:0");

@@ -21,6 +21,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -358,6 +359,7 @@ class TransferTest {
     }
 
     @Test
+    @Tag("proof")
     void aFileThatWasNotFinishedIsToBeExportedAnew() throws IOException {
         files(50).forEach((key, value) -> server.entries.put(key.getBytes(UTF_8), value));
         for (String name : List.of("out.zip", "out.ndjson")) {
@@ -382,6 +384,7 @@ class TransferTest {
     }
 
     @Test
+    @Tag("proof")
     void anExportWhoseServerHasGoneCanGoOnBehindWhatWasWritten() throws IOException {
         files(50).forEach((key, value) -> server.entries.put(key.getBytes(UTF_8), value));
         server.breakRangeAt = 20;
@@ -393,6 +396,7 @@ class TransferTest {
 
     /** All keys of a command are written in one way. */
     @Test
+    @Tag("proof")
     void whatIsLeftOfAnExportIsNamedAsItsOtherKeysAre() throws IOException {
         for (int i = 10; i < 60; i++) { // Too long for buffers, so that the client begins to read before the break.
             server.entries.put(("it's " + i).getBytes(UTF_8), new byte[50_000]);
@@ -461,6 +465,7 @@ class TransferTest {
     }
 
     @Test
+    @Tag("proof")
     void aFileThatNoServerTakesIsNotEvenRead() throws IOException {
         Path in = tree(Map.of("a", new byte[10], "b", new byte[20]));
         try (RandomAccessFile large = new RandomAccessFile(in.resolve("large").toFile(), "rw")) {
