@@ -16,7 +16,7 @@ final class PeerCredentials {
             names = "--cluster-secret-file",
             paramLabel = "FILE",
             description = "File with a secret of 16 characters or more, the same on all nodes. Nodes authenticate each"
-                    + " other with it.")
+                    + " other with it. To change it, put a second secret on a line that starts with 'also-accept:'.")
     private @Nullable Path secret;
 
     @Option(
@@ -61,7 +61,7 @@ final class PeerCredentials {
         return new ClusterSettings.Credentials(
                 secret == null
                         ? null
-                        : CredentialFile.hidden("--cluster-secret-file", secret).strip(),
+                        : CredentialFile.hiddenVerbatim("--cluster-secret-file", secret).strip(),
                 tls == null ? null : tls.get(),
                 tls);
     }

@@ -20,6 +20,9 @@ final class CalleeGreeting {
 
     private @Nullable Hello caller;
 
+    /** The secret that the caller proved. The answer proves the same one, because the caller may know no other. */
+    private @Nullable ClusterSecret shared;
+
     CalleeGreeting(TransportIdentity self, TransportSecurity security) {
         this.self = self;
         this.security = security;
@@ -46,11 +49,13 @@ final class CalleeGreeting {
             if (secret == null || caller != null || frame.kind() != MessageKind.PROOF) {
                 throw new GreetingException("a calling node must wait for the answer to its hello");
             }
-            if (!secret.isProven(
-                    ByteString.copyFrom(frame.body()), ClusterSecret.Side.CALLER, before, challenge, before)) {
-                throw new GreetingException("node '" + before.from() + "' has a different cluster secret than node '"
-                        + before.to() + "' (--cluster-secret-file)");
-            }
+            ByteString proof = ByteString.copyFrom(frame.body());
+            shared = security.accepted().stream()
+                    .filter(each -> each.isProven(proof, ClusterSecret.Side.CALLER, before, challenge, before))
+                    .findFirst()
+                    .orElseThrow(() -> new GreetingException("node '" + before.from()
+                            + "' has a different cluster secret than node '" + before.to()
+                            + "' (--cluster-secret-file)"));
             admit(before);
         }
         return null;
@@ -98,7 +103,7 @@ final class CalleeGreeting {
             throw new IllegalStateException("the caller has not proven who it is");
         }
         Hello hello = new Hello(self.cluster(), self.node(), to.from());
-        ClusterSecret secret = security.secret();
+        ClusterSecret secret = shared;
         return (secret == null ? hello : hello.withToken(secret.proof(ClusterSecret.Side.CALLEE, to, challenge, hello)))
                 .encode();
     }

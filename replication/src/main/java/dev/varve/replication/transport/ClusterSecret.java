@@ -5,13 +5,17 @@ import java.nio.charset.StandardCharsets;
 import java.security.InvalidKeyException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
  * The secret that all nodes of a cluster share. A node proves that it knows the secret with an HMAC-SHA-256 (RFC 2104)
  * of what both sides have sent, which includes a random number from each side. So a proof is worthless on another
- * connection, for another node, and in the other direction. Thread-safe.
+ * connection, for another node, and in the other direction. While the secret is being changed, a node has two: see
+ * {@link #parse}. Thread-safe.
  */
 final class ClusterSecret {
 
@@ -20,6 +24,9 @@ final class ClusterSecret {
 
     /** Minimum length of a secret in characters. */
     static final int CHARACTERS_MIN = 16;
+
+    /** Starts the second secret of a file. A line break alone cannot, because a secret may have several lines. */
+    private static final Pattern SECOND = Pattern.compile("^[ \\t]*also-accept:", Pattern.MULTILINE);
 
     private static final String ALGORITHM = "HmacSHA256";
 
@@ -44,11 +51,25 @@ final class ClusterSecret {
      */
     ClusterSecret(String secret) {
         if (secret.length() < CHARACTERS_MIN) {
-            throw new IllegalArgumentException("the cluster secret (--cluster-secret-file) has " + secret.length()
+            throw new IllegalArgumentException("a cluster secret (--cluster-secret-file) has " + secret.length()
                     + " characters, but must have " + CHARACTERS_MIN
                     + " or more. Create a random one: openssl rand -base64 32");
         }
         this.key = new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM);
+    }
+
+    /**
+     * Returns the one or two secrets of a file. A node calls with the first, and accepts callers with either.
+     *
+     * @throws IllegalArgumentException if there are more, or one is too short
+     */
+    static List<ClusterSecret> parse(String text) {
+        String[] secrets = SECOND.split(text, -1);
+        if (secrets.length > 2) {
+            throw new IllegalArgumentException("the file of --cluster-secret-file has " + (secrets.length - 1)
+                    + " lines that start with 'also-accept:', but at most one is allowed");
+        }
+        return Stream.of(secrets).map(each -> new ClusterSecret(each.strip())).toList();
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.varve.replication.transport;
 
 import com.google.protobuf.ByteString;
+import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -14,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransportSecurity {
 
-    private static final TransportSecurity NONE = new TransportSecurity(null, null, null);
+    private static final TransportSecurity NONE = new TransportSecurity(List.of(), null, null);
 
-    private final @Nullable ClusterSecret secret;
+    private final List<ClusterSecret> secrets;
     private final @Nullable TlsCredentials tls;
     private final @Nullable RandomGenerator random;
 
     private TransportSecurity(
-            @Nullable ClusterSecret secret, @Nullable TlsCredentials tls, @Nullable RandomGenerator random) {
-        this.secret = secret;
+            List<ClusterSecret> secrets, @Nullable TlsCredentials tls, @Nullable RandomGenerator random) {
+        this.secrets = secrets;
         this.tls = tls;
         this.random = random;
     }
@@ -35,18 +36,24 @@ public final class TransportSecurity {
     /**
      * Requires a proof for each of the given credentials.
      *
-     * @param secret at least {@value ClusterSecret#CHARACTERS_MIN} characters, or null for none
+     * @param secret the text of the secret file (see {@link ClusterSecret#parse}), or null for none
      * @param tls the certificates, or null for no TLS
      * @param random a cryptographically secure source of random numbers
-     * @throws IllegalArgumentException if the secret is too short
+     * @throws IllegalArgumentException if that text is invalid
      */
     public static TransportSecurity of(@Nullable String secret, @Nullable TlsCredentials tls, RandomGenerator random) {
-        return new TransportSecurity(secret == null ? null : new ClusterSecret(secret), tls, random);
+        return new TransportSecurity(secret == null ? List.of() : ClusterSecret.parse(secret), tls, random);
     }
 
+    /** Returns the secret with which this node calls others, or null if it has none. */
     @Nullable
     ClusterSecret secret() {
-        return secret;
+        return secrets.isEmpty() ? null : secrets.getFirst();
+    }
+
+    /** Returns the secrets that this node accepts from callers. */
+    List<ClusterSecret> accepted() {
+        return secrets;
     }
 
     @Nullable
@@ -59,7 +66,7 @@ public final class TransportSecurity {
      * no secret.
      */
     ByteString nonce() {
-        if (secret == null || random == null) {
+        if (secrets.isEmpty() || random == null) {
             return ByteString.EMPTY;
         }
         byte[] bytes = new byte[ClusterSecret.BYTES];

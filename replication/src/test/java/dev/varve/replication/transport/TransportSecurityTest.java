@@ -82,6 +82,42 @@ class TransportSecurityTest {
     }
 
     @Test
+    void nodesInNeighbouringStepsOfAChangeOfTheSecretTalkInBothDirections() throws Exception {
+        List<String> steps =
+                List.of(SECRET, SECRET + "\nalso-accept: " + ANOTHER, ANOTHER + "\r\nalso-accept:" + SECRET, ANOTHER);
+        for (int i = 1; i < steps.size(); i++) {
+            assertThat(call(secret(steps.get(i - 1)), secret(steps.get(i)))).isNull();
+            assertThat(call(secret(steps.get(i)), secret(steps.get(i - 1)))).isNull();
+        }
+    }
+
+    @Test
+    void aNodeCallsOnlyWithItsFirstSecret() throws Exception {
+        assertThat(call(secret(ANOTHER + "\nalso-accept: " + SECRET), secret(SECRET)))
+                .contains("different cluster secret");
+    }
+
+    /** {@code openssl rand -base64 64} writes two lines. Version 0.2.0 takes the whole text as its key. */
+    @Test
+    void severalLinesAreOneSecret() throws Exception {
+        String lines = SECRET + "\r\n" + ANOTHER;
+        Hello hello = new Hello("", "a", "b");
+        assertThat(secret(lines).accepted())
+                .extracting(each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello))
+                .containsExactly(
+                        new ClusterSecret(lines).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
+        assertThat(call(secret(SECRET), secret(lines))).contains("different cluster secret");
+    }
+
+    @Test
+    void aFileHasAtMostTwoSecretsAndBothAreLongEnough() {
+        assertThatThrownBy(() -> secret(SECRET + "\nalso-accept:")).hasMessageContaining("has 0 characters");
+        assertThatThrownBy(() -> secret("also-accept: " + SECRET)).hasMessageContaining("has 0 characters");
+        assertThatThrownBy(() -> secret(SECRET + ("\nalso-accept: " + ANOTHER).repeat(2)))
+                .hasMessageContaining("at most one is allowed");
+    }
+
+    @Test
     void aNodeWithoutTheSecretIsToldThatItNeedsOne() throws Exception {
         assertThat(call(TransportSecurity.none(), secret(SECRET)))
                 .contains("'b' requires the cluster secret, but node 'a' has none")
