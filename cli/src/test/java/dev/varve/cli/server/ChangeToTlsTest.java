@@ -26,14 +26,17 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster goes over from plain HTTP to TLS under load, in the steps of docs/operations/server.md. */
+/** A cluster changes to TLS, and changes its secret and its authority, under load and in the documented steps. */
 @Timeout(240)
 class ChangeToTlsTest {
 
@@ -104,7 +107,8 @@ class ChangeToTlsTest {
         }
     }
 
-    private VarveServer start(String node, ServerOptions.@Nullable Tls tls, boolean plain) {
+    private VarveServer start(
+            String node, ServerOptions.@Nullable Tls tls, boolean plain, ClusterSettings.Credentials credentials) {
         return VarveServer.start(ServerOptions.builder(directory.resolve(node))
                 .nodeId(node)
                 .http("127.0.0.1", Objects.requireNonNull(http.get(node)))
@@ -114,7 +118,7 @@ class ChangeToTlsTest {
                         raft,
                         node.equals("a"),
                         null,
-                        ClusterSettings.Credentials.NONE,
+                        credentials,
                         0,
                         32 << 20,
                         false,
@@ -124,10 +128,10 @@ class ChangeToTlsTest {
                 .build());
     }
 
-    private void restartAll(ServerOptions.Tls tls, boolean plain, Load load) {
+    private void restartAll(Function<String, VarveServer> start, Load load) {
         for (String node : http.keySet()) {
             Objects.requireNonNull(nodes.remove(node)).close();
-            nodes.put(node, start(node, tls, plain));
+            nodes.put(node, start.apply(node));
             await(() -> isWhole(load.client));
             load.awaitMore();
         }
@@ -144,36 +148,75 @@ class ChangeToTlsTest {
                 .collect(Collectors.joining(","));
     }
 
-    @Test
-    void noRequestFails() throws Exception {
+    @BeforeEach
+    void findPorts() throws IOException {
         for (String node : List.of("a", "b", "c")) {
             http.put(node, freePort());
             raft.put(node, new ClusterSettings.Address("127.0.0.1", freePort()));
         }
-        X509Bundle authority = new CertificateBuilder()
-                .subject("CN=authority")
+    }
+
+    private void startAll(Function<String, VarveServer> start) {
+        Map<String, CompletableFuture<VarveServer>> starting = new LinkedHashMap<>();
+        for (String node : http.keySet()) {
+            starting.put(node, CompletableFuture.supplyAsync(() -> start.apply(node), Thread::startVirtualThread));
+        }
+        starting.forEach((node, started) -> nodes.put(node, started.join()));
+    }
+
+    private static X509Bundle authority(String name) throws Exception {
+        return new CertificateBuilder()
+                .subject("CN=" + name)
                 .setIsCertificateAuthority(true)
                 .buildSelfSigned();
+    }
+
+    private Function<String, VarveServer> nodesWith(String secret, X509Bundle signer, String trusted) throws Exception {
+        CertificateBuilder builder = new CertificateBuilder().subject("CN=nodes");
+        http.keySet().forEach(builder::addSanDnsName);
+        X509Bundle signed = builder.buildIssuedBy(signer);
+        ClusterSettings.Tls tls =
+                new ClusterSettings.Tls(signed.getCertificatePEM(), signed.getPrivateKeyPEM(), trusted);
+        return node -> start(node, null, false, new ClusterSettings.Credentials(secret, tls, null));
+    }
+
+    /** Each restart makes new connections, in both directions, to nodes of the same and of the previous step. */
+    @Test
+    @Tag("proof")
+    void noRequestFailsWhileTheClusterSecretAndTheAuthorityChange() throws Exception {
+        String oldSecret = "the old secret of the nodes";
+        String newSecret = "the new secret of the nodes";
+        X509Bundle oldAuthority = authority("old");
+        X509Bundle newAuthority = authority("new");
+        String both = oldAuthority.getCertificatePEM() + newAuthority.getCertificatePEM();
+        startAll(nodesWith(oldSecret, oldAuthority, oldAuthority.getCertificatePEM()));
+        try (Load load = new Load(VarveClient.connect(urls("http")))) {
+            await(() -> isWhole(load.client));
+            restartAll(nodesWith(oldSecret + "\nalso-accept: " + newSecret, oldAuthority, both), load);
+            restartAll(nodesWith(newSecret + "\nalso-accept: " + oldSecret, newAuthority, both), load);
+            restartAll(nodesWith(newSecret, newAuthority, newAuthority.getCertificatePEM()), load);
+        }
+        assertThat(failures).isEmpty();
+    }
+
+    @Test
+    void noRequestFails() throws Exception {
+        X509Bundle authority = authority("authority");
         X509Bundle signed = new CertificateBuilder()
                 .subject("CN=server")
                 .addSanIpAddress("127.0.0.1")
                 .buildIssuedBy(authority);
         ServerOptions.Tls tls = new ServerOptions.Tls(signed.getCertificatePathPEM(), signed.getPrivateKeyPEM());
         Path ca = Files.writeString(directory.resolve("ca.crt"), authority.getCertificatePEM());
-        Map<String, CompletableFuture<VarveServer>> starting = new LinkedHashMap<>();
-        for (String node : http.keySet()) {
-            starting.put(
-                    node, CompletableFuture.supplyAsync(() -> start(node, null, false), Thread::startVirtualThread));
-        }
-        starting.forEach((node, started) -> nodes.put(node, started.join()));
+        startAll(node -> start(node, null, false, ClusterSettings.Credentials.NONE));
 
         try (Load plain = new Load(VarveClient.connect(urls("http")))) {
             await(() -> isWhole(plain.client));
-            restartAll(tls, true, plain);
+            restartAll(node -> start(node, tls, true, ClusterSettings.Credentials.NONE), plain);
         }
         ClientOptions trusting = ClientOptions.defaults().withTlsCa(ca);
         try (Load secure = new Load(VarveClient.connect(urls("https"), trusting))) {
-            restartAll(tls, false, secure);
+            restartAll(node -> start(node, tls, false, ClusterSettings.Credentials.NONE), secure);
         }
         assertThat(failures).isEmpty();
         try (VarveClient late = VarveClient.connect(urls("http"))) {
