@@ -121,6 +121,7 @@ public final class Main implements Callable<Integer> {
     }
 
     public static void main(String[] args) {
+        NameCache.limit();
         if (args.length > 0 && args[0].equals("server")) {
             StopSignal.exitAtOnce();
             // To link the system's functions takes as long as to read the command line: another core does it meanwhile.

@@ -61,7 +61,8 @@ final class PeerCredentials {
         return new ClusterSettings.Credentials(
                 secret == null
                         ? null
-                        : CredentialFile.hiddenVerbatim("--cluster-secret-file", secret).strip(),
+                        : CredentialFile.hiddenVerbatim("--cluster-secret-file", secret)
+                                .strip(),
                 tls == null ? null : tls.get(),
                 tls);
     }
