@@ -27,7 +27,7 @@ public final class ConnectionOptions {
             paramLabel = "URL",
             description = {
                 "URL of the server. If several are given, separated by commas, the next one is used when a"
-                        + " server cannot be reached.",
+                        + " server cannot be reached or hangs.",
                 "Default: the environment variable VARVE_URL, or http://127.0.0.1:8080."
             })
     private @Nullable String url;

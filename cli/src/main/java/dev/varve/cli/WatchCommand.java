@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
@@ -89,8 +90,11 @@ final class WatchCommand implements Callable<Integer> {
         position = after;
         List<VarveClient> servers = new ArrayList<>();
         try {
-            for (String url : List.of(connection.url().split(","))) {
-                servers.add(connection.connect(url, ClientOptions.defaults()));
+            // Each client starts with another server, and moves on by itself if that one is away or hangs.
+            List<String> urls = new ArrayList<>(List.of(connection.url().split(",")));
+            for (int i = 0; i < urls.size(); i++) {
+                servers.add(connection.connect(String.join(",", urls), ClientOptions.defaults()));
+                Collections.rotate(urls, -1);
             }
             follow(servers, begin);
             return ExitCode.OK;
@@ -116,6 +120,14 @@ final class WatchCommand implements Callable<Integer> {
                 }
             } catch (UnreachableException | OverloadedException | InterruptedAnswerException e) {
                 if (!answered && server == servers.size() - 1) {
+                    throw e;
+                }
+                pause(e);
+            } catch (RefusedException e) {
+                // Some gateways have no route to a server while it restarts.
+                if (!answered
+                        || e.status() != ErrorCode.NO_SUCH_ROUTE.status()
+                        || !e.code().isEmpty()) {
                     throw e;
                 }
                 pause(e);
@@ -157,6 +169,9 @@ final class WatchCommand implements Callable<Integer> {
                 if (end.lookingAt()) {
                     if (end.group(1).equals(ErrorCode.NOT_ALLOWED.code())) {
                         throw new Failure("The user may no longer read these keys, or the secret has expired.");
+                    }
+                    if (end.group(1).equals(ErrorCode.NO_LEADER.code())) {
+                        console.say("The server has no leader, and may be missing writes. Trying again.");
                     }
                     return !end.group(1).equals(ErrorCode.COMPACTED.code());
                 }

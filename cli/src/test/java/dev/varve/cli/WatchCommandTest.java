@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -47,6 +49,21 @@ class WatchCommandTest {
             assertThat(second.watchQueries)
                     .containsExactly(
                             "prefix=a%2F&after=7-2&heartbeat=10000ms", "prefix=a%2F&after=7-1&heartbeat=10000ms");
+        }
+    }
+
+    @Test
+    void itLeavesAServerThatHangsOrHasNoLeader() throws IOException {
+        try (ServerSocket hanging = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+                FakeServer server = new FakeServer()) {
+            server.watches.add(PUT + "{\"end\":{\"code\":\"no-leader\"}}\n");
+            server.watches.add(DELETE + NOT_ALLOWED);
+            String urls = "http://127.0.0.1:" + hanging.getLocalPort() + "," + server.url();
+
+            shell.run("watch", "--url", urls, "--after", "7-1", "--timeout", "2s");
+
+            assertThat(shell.out()).isEqualTo(PUT + DELETE);
+            assertThat(shell.err()).contains("has no leader");
         }
     }
 

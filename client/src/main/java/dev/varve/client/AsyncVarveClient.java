@@ -16,9 +16,11 @@ import org.jspecify.annotations.Nullable;
 public final class AsyncVarveClient {
 
     private final VarveClient client;
+    private final Transport transport;
 
-    AsyncVarveClient(VarveClient client) {
+    AsyncVarveClient(VarveClient client, Transport transport) {
         this.client = client;
+        this.transport = transport;
     }
 
     /** Does what {@link VarveClient#get} does. */
@@ -106,18 +108,59 @@ public final class AsyncVarveClient {
     /**
      * Follows the changes of the keys with a prefix, as {@link Watch} does, and gives each write to the action.
      *
+     * <p>A watch that starts now reports every write that this client is given after the call: these writes wait until
+     * the watch has started. If it cannot start within the time for retries, it fails. To be sure of the writes of
+     * other clients too, wait for {@link #watch(byte[], String)}.
+     *
      * @param after the revision behind which the watch starts, or null to start now
      * @return fails when the watch does, for example with a {@link PositionLostException}. Cancel it to end the watch
      */
     public CompletableFuture<@Nullable Void> watch(
             byte[] prefix, @Nullable String after, Consumer<? super Changes> action) {
-        return run(() -> {
-            try (Watch watch = client.watch(prefix, after)) {
-                for (Changes changes = watch.next(); changes != null; changes = watch.next()) {
-                    action.accept(changes);
-                }
+        Supplier<Watch> starter = starter(prefix, after);
+        return run(() -> report(starter.get(), action));
+    }
+
+    /**
+     * Does what {@link VarveClient#watch} does, so the future completes when the watch has started. A watch that starts
+     * now holds back this client's writes, as in {@link #watch(byte[], String, Consumer)}. Give the watch to
+     * {@link #follow}, or close it.
+     */
+    public CompletableFuture<Watch> watch(byte[] prefix, @Nullable String after) {
+        return start(starter(prefix, after), Watch::close);
+    }
+
+    /**
+     * Gives each write of a watch to the action, and closes the watch in the end.
+     *
+     * @return fails when the watch does. Cancel it to end the watch
+     */
+    public CompletableFuture<@Nullable Void> follow(Watch watch, Consumer<? super Changes> action) {
+        return run(() -> report(watch, action));
+    }
+
+    /** Returns what starts a watch. It must be called, since the writes of the client may be waiting for it. */
+    private Supplier<Watch> starter(byte[] prefix, @Nullable String after) {
+        Watch watch = new Watch(transport, prefix, after);
+        if (after != null) {
+            return watch::start;
+        }
+        Runnable release = transport.holdWrites();
+        return () -> {
+            try {
+                return watch.startSoon();
+            } finally {
+                release.run();
             }
-        });
+        };
+    }
+
+    private static void report(Watch watch, Consumer<? super Changes> action) {
+        try (watch) {
+            for (Changes changes = watch.next(); changes != null; changes = watch.next()) {
+                action.accept(changes);
+            }
+        }
     }
 
     private static CompletableFuture<@Nullable Void> run(Runnable call) {
@@ -128,10 +171,18 @@ public final class AsyncVarveClient {
     }
 
     private static <T extends @Nullable Object> CompletableFuture<T> start(Supplier<T> call) {
+        return start(call, _ -> {});
+    }
+
+    /** @param unwanted receives a result that comes after the future was cancelled */
+    private static <T extends @Nullable Object> CompletableFuture<T> start(Supplier<T> call, Consumer<T> unwanted) {
         CompletableFuture<T> result = new CompletableFuture<>();
         Thread thread = Thread.ofVirtual().name("varve-client").unstarted(() -> {
             try {
-                result.complete(call.get());
+                T value = call.get();
+                if (!result.complete(value)) {
+                    unwanted.accept(value);
+                }
             } catch (Throwable failure) {
                 result.completeExceptionally(failure);
             }

@@ -1,8 +1,10 @@
 package dev.varve.client;
 
+import dev.varve.protocol.TextEncoding;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -41,7 +43,9 @@ final class Authorities {
     private static List<Certificate> read(Path file) throws IOException {
         List<Certificate> found = new ArrayList<>();
         CertificateException cause;
-        try (InputStream in = new ByteArrayInputStream(Files.readAllBytes(file))) {
+        byte[] bytes = Files.readAllBytes(file);
+        String text = TextEncoding.decode(bytes); // Without a byte order mark; null for a binary certificate.
+        try (InputStream in = new ByteArrayInputStream(text == null ? bytes : text.getBytes(StandardCharsets.UTF_8))) {
             CertificateFactory factory = CertificateFactory.getInstance("X.509");
             while (true) {
                 found.add(factory.generateCertificate(in));

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param connectTimeout the time limit for a connection to one address; then the client tries the next one. Default: 5
  *     s
- * @param requestTimeout the time limit for the start of a response, and later for each pause in it. A write that
- *     exceeds it has an unknown outcome. Default: 60 s
+ * @param requestTimeout the time limit for the start of a response, and later for each pause in it. Then the
+ *     client tries each other server once. A server that hangs is given up earlier. Default: 60 s
  * @param retryFor how long the client repeats a request that the server rejected temporarily (429, 503), or a write
  *     whose response was lost. Default: 10 s
  * @param tls the settings of TLS connections, or null for those of the JDK. Default: null

@@ -10,6 +10,7 @@ import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Utf8;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
@@ -66,8 +67,14 @@ public final class EntryJson {
     /** Writes the member for the time that a key has left, or nothing for null. */
     public static void writeTtl(JsonGenerator generator, @Nullable Duration ttl) {
         if (ttl != null) {
-            generator.writeStringProperty(TTL, ttl.toMillis() + "ms");
+            generator.writeStringProperty(TTL, ttlText(ttl));
         }
+    }
+
+    /** Returns a time to live as the server takes it: in milliseconds, and at least one if it is positive. */
+    static String ttlText(Duration ttl) {
+        long millis = TimeUnit.MILLISECONDS.convert(ttl);
+        return (ttl.isPositive() ? Math.max(millis, 1) : millis) + "ms";
     }
 
     /** Writes an object that contains only the key. */
@@ -153,7 +160,7 @@ public final class EntryJson {
         Duration ttl =
                 parser.nextToken() == JsonToken.VALUE_STRING ? ParameterText.timeToLive(parser.getString()) : null;
         if (ttl == null) {
-            throw new MalformedEntryException("\"ttl\" is not a time from 500ms to 3660d, such as \"30s\"");
+            throw new MalformedEntryException("\"ttl\" is not a time to live with a unit, such as \"30s\"");
         }
         return ttl;
     }

@@ -3,7 +3,10 @@ package dev.varve.client;
 import dev.varve.protocol.ErrorCode;
 import java.time.Duration;
 
-/** The server was overloaded or not ready for longer than the client retries. Nothing was applied. */
+/**
+ * The server was overloaded, not ready or away behind its gateway for longer than the client retries. Nothing was
+ * applied.
+ */
 public final class OverloadedException extends VarveException {
     private static final long serialVersionUID = 1L;
 

@@ -89,7 +89,9 @@ public record RangeQuery(
         RequestTarget keys = new RequestTarget(Routes.KEYS);
         if (Arrays.equals(end, endOf(start))) {
             keys = keys.with(QueryParameters.PREFIX, start);
-        } else if (!Arrays.equals(start, first()) || !Arrays.equals(end, endOf(new byte[0]))) {
+        } else if (Arrays.equals(end, endOf(new byte[0]))) { // This route needs no end.
+            keys = keys.with(QueryParameters.START, Arrays.equals(start, first()) ? null : start);
+        } else {
             keys = keys.with(QueryParameters.START, start)
                     .with(QueryParameters.END, Arrays.copyOf(end, end.length + 1));
         }

@@ -31,6 +31,18 @@ final class RequestSlots {
         }
     }
 
+    /** How the write of a slot has ended. */
+    enum End {
+        ANSWERED,
+        /** The server has no room for another slot of this user. Slots that it knows still work, and are used first. */
+        NO_ROOM,
+        /**
+         * The write may still be in progress. The server would let the next write of the slot wait for it, so the slot
+         * is used again only when there is no other.
+         */
+        UNKNOWN
+    }
+
     private final ArrayDeque<Slot> free = new ArrayDeque<>();
 
     /** The slots of writes that may still be in progress, oldest first. */
@@ -49,17 +61,12 @@ final class RequestSlots {
         return slot;
     }
 
-    /**
-     * Returns the slot of a write.
-     *
-     * @param ended false if the write may still be in progress. The server would let the next write of the slot wait
-     *     for it, so the slot is used again only when there is no other
-     */
-    synchronized void release(Slot slot, boolean ended) {
-        if (ended) {
-            free.push(slot);
-        } else {
-            unsettled.add(slot);
+    /** Returns the slot of a write. */
+    synchronized void release(Slot slot, End end) {
+        switch (end) {
+            case ANSWERED -> free.addFirst(slot);
+            case NO_ROOM -> free.addLast(slot);
+            case UNKNOWN -> unsettled.add(slot);
         }
     }
 

@@ -37,6 +37,7 @@ final class Servers implements AutoCloseable {
     private final HttpClient http;
     private final List<URI> urls;
     private final ClientOptions options;
+    private final Probes probes;
 
     /** The index of the server that responded last. If that one has failed since, the index of the next server. */
     private volatile int preferred;
@@ -59,6 +60,7 @@ final class Servers implements AutoCloseable {
             builder.sslContext(options.tls());
         }
         this.http = builder.build();
+        this.probes = new Probes(http, options, urls.size());
     }
 
     /**
@@ -99,13 +101,14 @@ final class Servers implements AutoCloseable {
      * demands a secret, asks for one and sends the request again.
      *
      * @param first the index of the server to try first
+     * @param impatient whether to give up a server that hangs before the timeout; see {@link Probes}
      * @throws UnreachableException if no server can be reached
      * @throws OutcomeUnknownException if the response to a change was lost
      * @throws InterruptedAnswerException if any other response was lost
      */
-    <T> Response<T> send(Call call, BodyHandler<T> handler, int first) {
+    <T> Response<T> send(Call call, BodyHandler<T> handler, int first, boolean impatient) {
         String sent = secret;
-        Response<T> response = send(call, handler, first, sent);
+        Response<T> response = send(call, handler, first, impatient, sent);
         Supplier<@Nullable String> prompt = options.secretPrompt();
         if (response.http().statusCode() != UNAUTHENTICATED || options.secret() != null || prompt == null) {
             return response;
@@ -115,25 +118,37 @@ final class Servers implements AutoCloseable {
             return response;
         }
         secret = given;
-        return send(call, handler, response.server(), given);
+        return send(call, handler, response.server(), impatient, given);
     }
 
-    private <T> Response<T> send(Call call, BodyHandler<T> handler, int first, @Nullable String sent) {
+    private <T> Response<T> send(
+            Call call, BodyHandler<T> handler, int first, boolean impatient, @Nullable String sent) {
         Duration patience = call.patience() == null ? options.requestTimeout() : call.patience();
+        BodyHandler<T> timed = head -> new BodyTimeout<>(handler.apply(head), patience);
         IOException unreachable = null;
         URI failed = urls.get(first);
         for (int i = 0; i < urls.size(); i++) {
             int server = (first + i) % urls.size();
             try {
-                HttpResponse<T> response = http.send(
-                        request(urls.get(server), call, sent),
-                        head -> new BodyTimeout<>(handler.apply(head), patience));
+                URI base = HostNames.reachable(urls.get(server));
+                // This request cannot go to the next server once it is sent, so the server must be known to answer.
+                if (!call.isRepeatable() && i < urls.size() - 1 && !probes.isUp(healthPage(base, call))) {
+                    avoid(server);
+                    continue;
+                }
+                HttpRequest request = request(base, call, sent);
+                HttpResponse<T> response =
+                        impatient ? probes.send(request, timed, healthPage(base, call)) : http.send(request, timed);
                 preferred = server;
                 reached = true;
                 return new Response<>(server, response);
             } catch (ConnectException | HttpConnectTimeoutException | SSLHandshakeException e) {
+                avoid(server);
                 unreachable = e;
                 failed = urls.get(server);
+            } catch (Probes.HangException e) {
+                avoid(server);
+                throw lost(call, String.valueOf(e.getMessage()), e);
             } catch (HttpTimeoutException e) {
                 avoid(server);
                 throw lost(
@@ -154,6 +169,14 @@ final class Servers implements AutoCloseable {
             }
         }
         throw new UnreachableException(unreachable(failed, unreachable), unreachable);
+    }
+
+    /**
+     * Returns the page that tells whether waiting for a response is worth while. A read leaves a node without a leader.
+     * A write stays, since that node can still say that the write was not applied.
+     */
+    private static URI healthPage(URI base, Call call) {
+        return URI.create(base + (call.write() ? Routes.LIVEZ : Routes.READYZ));
     }
 
     private static VarveException lost(Call call, String what, Exception cause) {
@@ -193,7 +216,8 @@ final class Servers implements AutoCloseable {
         }
         try {
             // Without the secret, which must not be sent without TLS.
-            HttpRequest request = request(ServerUrls.withoutTls(server), Call.get(Routes.LIVEZ), null);
+            HttpRequest request =
+                    request(HostNames.reachable(ServerUrls.withoutTls(server)), Call.get(Routes.LIVEZ), null);
             // Servers with TLS respond to a plain request with status 400.
             return http.send(request, BodyHandlers.discarding()).statusCode() != 400;
         } catch (IOException e) {
@@ -204,8 +228,8 @@ final class Servers implements AutoCloseable {
         }
     }
 
-    private HttpRequest request(URI server, Call call, @Nullable String secret) throws ConnectException {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(HostNames.reachable(server) + call.target()))
+    private HttpRequest request(URI base, Call call, @Nullable String secret) {
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + call.target()))
                 .timeout(options.requestTimeout())
                 .method(call.method(), call.body());
         if (secret != null) {

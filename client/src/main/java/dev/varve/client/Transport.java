@@ -6,11 +6,16 @@ import java.net.URI;
 import java.net.http.HttpHeaders;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpResponse.BodySubscribers;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * <li>A request that the server rejected temporarily (429, 503) is sent again, after the pause that the server asked
  *     for.
  * <li>A read or a named write is also sent again if its response was lost: the server applies a named write once. A
- *     write was certainly not applied only if the response has a {@code code} of Varve that says so, whatever its
- *     status.
+ *     write keeps its name in every attempt. After a lost attempt, its outcome is unknown until the server reports it.
+ * <li>After a timeout, or if its server {@linkplain Probes hangs}, such a request goes to each other server once.
  * </ul>
  *
  * <p>Thread-safe.
@@ -44,6 +49,10 @@ final class Transport implements AutoCloseable {
     private final Waiter waiter;
     private final RequestSlots slots = new RequestSlots();
     private final Semaphore inFlight = new Semaphore(IN_FLIGHT_MAX, true);
+
+    /** One for each watch that must start before the next write; see {@link #holdWrites}. */
+    private final Set<CountDownLatch> holds = ConcurrentHashMap.newKeySet();
+
     private volatile boolean closed;
 
     Transport(List<URI> urls, ClientOptions options, Waiter waiter) {
@@ -89,6 +98,16 @@ final class Transport implements AutoCloseable {
         return options.requestTimeout();
     }
 
+    /** Returns how long a request is repeated. */
+    Duration retryFor() {
+        return options.retryFor();
+    }
+
+    /** Returns a monotonic time in nanoseconds. */
+    long nanoTime() {
+        return waiter.nanoTime();
+    }
+
     /** Returns the index of the server to which the next request goes. */
     int preferred() {
         return servers.preferred();
@@ -104,18 +123,46 @@ final class Transport implements AutoCloseable {
         return servers.wereReached();
     }
 
+    boolean isClosed() {
+        return closed;
+    }
+
+    /** Throws an {@link UnreachableException} if the client is closed. */
+    void requireOpen() {
+        if (closed) {
+            throw closedFailure();
+        }
+    }
+
+    private static UnreachableException closedFailure() {
+        return new UnreachableException("The client is closed.", null);
+    }
+
+    /** Makes all later writes wait until the returned action has run. */
+    Runnable holdWrites() {
+        CountDownLatch hold = new CountDownLatch(1);
+        holds.add(hold);
+        return () -> {
+            holds.remove(hold);
+            hold.countDown();
+        };
+    }
+
     /** Sends a write that the server applies once, even if the client has to send it several times. */
     <T> Answer<T> write(Call call, BodyHandler<T> onSuccess) {
         enter(call);
         RequestSlots.Slot slot = slots.take();
-        boolean ended = true;
+        RequestSlots.End end = RequestSlots.End.ANSWERED;
         try {
             return repeat(call.named(slot.name()), onSuccess);
         } catch (OutcomeUnknownException e) {
-            ended = false;
+            end = RequestSlots.End.UNKNOWN;
+            throw e;
+        } catch (OverloadedException e) {
+            end = e.is(ErrorCode.TOO_MANY_IDEMPOTENCY_KEYS) ? RequestSlots.End.NO_ROOM : end;
             throw e;
         } finally {
-            slots.release(slot, ended);
+            slots.release(slot, end);
             inFlight.release();
         }
     }
@@ -130,13 +177,37 @@ final class Transport implements AutoCloseable {
         }
     }
 
-    /** Sends a request to the first server that can be reached. Returns its response, whatever the status. */
-    <T> HttpResponse<T> sendOnce(Call call, BodyHandler<T> handler) {
-        return servers.send(call, handler, servers.preferred()).http();
+    /** Returns the response of the first server that answers, whatever its status. Tries each server once. */
+    HttpResponse<byte[]> page(Call call) {
+        for (int others = servers().size() - 1; ; others--) {
+            requireOpen();
+            try {
+                Servers.Response<byte[]> response =
+                        servers.send(call, BodyHandlers.ofByteArray(), servers.preferred(), others > 0);
+                int status = response.http().statusCode();
+                boolean gateway = status >= 500
+                        && ErrorResponses.isGatewayFailure(
+                                status,
+                                ReceivedProblem.parse(status, response.http().body()));
+                if (others == 0 || !gateway) {
+                    return response.http();
+                }
+                servers.avoid(response.server());
+            } catch (InterruptedAnswerException e) {
+                if (others == 0 || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+            }
+        }
     }
 
     private void enter(Call call) {
         try {
+            if (call.write() && !holds.isEmpty()) {
+                for (CountDownLatch hold : List.copyOf(holds)) {
+                    hold.await();
+                }
+            }
             inFlight.acquire();
         } catch (InterruptedException e) {
             throw interrupted(call);
@@ -148,61 +219,75 @@ final class Transport implements AutoCloseable {
         return new OverloadedException(call.method() + ": interrupted while waiting to send it", Duration.ZERO, "");
     }
 
-    private <T> Answer<T> repeat(Call given, BodyHandler<T> onSuccess) {
-        Duration retryFor = options.retryFor();
-        Call call = given;
+    private <T> Answer<T> repeat(Call call, BodyHandler<T> onSuccess) {
+        // The number of servers that may still be given up because they do not answer.
+        int spare = call.isRepeatable() && retryFor().isPositive() ? servers().size() - 1 : 0;
         OutcomeUnknownException lost = null;
+        long lostSentAt = 0;
         long failedAt = 0;
         for (int attempt = 0; ; attempt++) {
+            long sentAt = nanoTime();
             VarveException failure;
             try {
-                return sendOnce(call, onSuccess, servers.preferred());
+                return sendOnce(call, onSuccess, servers.preferred(), spare > 0);
             } catch (VarveException e) {
                 failure = e;
             }
             if (attempt == 0) {
-                failedAt = waiter.nanoTime();
+                failedAt = nanoTime();
+            }
+            if (failure instanceof OutcomeUnknownException unknown) {
+                lostSentAt = lost == null ? sentAt : lostSentAt;
+                lost = unknown;
             }
             Duration pause = pause(attempt, failure);
-            if (failure instanceof OutcomeUnknownException unknown) {
-                lost = unknown;
-            } else if (failure instanceof OverloadedException busy) {
-                if (busy.is(ErrorCode.TOO_MANY_IDEMPOTENCY_KEYS) && lost == null && call.name() != null) {
-                    call = call.named(null);
-                    continue;
-                }
-            }
-            Duration limit = lost != null && REPEATABLE_FOR.compareTo(retryFor) < 0 ? REPEATABLE_FOR : retryFor;
-            long leftNanos = failedAt + limit.toNanos() - waiter.nanoTime();
-            if (!isRepeatable(call, failure, lost != null) || leftNanos < pause.toNanos()) {
-                throw lost == null || isFinal(failure) ? failure : lost;
+            long nextAt = nanoTime() + pause.toNanos();
+            boolean again = isTimeout(failure)
+                    ? spare-- > 0
+                    : isRepeatable(call, failure, lost != null)
+                            && Duration.ofNanos(nextAt - failedAt).compareTo(retryFor()) <= 0;
+            if (!again || closed || (lost != null && nextAt - lostSentAt > REPEATABLE_FOR.toNanos())) {
+                throw outcome(failure, lost);
             }
             pause(call, pause, lost);
         }
     }
 
-    /** Returns whether a failure is the server's decision on the write itself. */
-    private static boolean isFinal(VarveException failure) {
-        return failure instanceof RefusedException || failure instanceof NotFoundException;
+    /**
+     * Returns what is known about a request after its last attempt.
+     *
+     * @param lost the last attempt that may have been applied, or null
+     */
+    private static VarveException outcome(VarveException last, @Nullable OutcomeUnknownException lost) {
+        if (lost == null || ErrorResponses.settlesWrite(last)) {
+            return last;
+        }
+        return last instanceof RefusedException
+                ? new OutcomeUnknownException(
+                        lost.getMessage() + " A repetition was refused, which says nothing about the first attempt: "
+                                + last.getMessage(),
+                        last)
+                : lost;
+    }
+
+    /** Returns whether a server has taken the request and not answered in time. */
+    private static boolean isTimeout(VarveException failure) {
+        return failure.getCause() instanceof HttpTimeoutException && !(failure instanceof UnreachableException);
     }
 
     /**
-     * Returns whether to send the request again after a failure.
+     * Returns whether to send the request again after a failure other than a timeout.
      *
      * @param lost whether this attempt or an earlier one may have been applied
      */
     private boolean isRepeatable(Call call, VarveException failure, boolean lost) {
-        if (closed) {
-            return false;
-        }
         return switch (failure) {
             case OverloadedException busy -> !busy.is(ErrorCode.LOG_FAILED);
             case UnreachableException _ -> lost || servers.wereReached();
             case OutcomeUnknownException _, InterruptedAnswerException _ ->
-                call.isRepeatable()
-                        && !(failure.getCause() instanceof HttpTimeoutException)
-                        && !(failure.getCause() instanceof InterruptedException);
-            case NotFoundException _, RefusedException _ -> false;
+                call.isRepeatable() && !(failure.getCause() instanceof InterruptedException);
+            case RefusedException refusal -> lost && !ErrorResponses.isVarves(refusal);
+            case NotFoundException _ -> false;
         };
     }
 
@@ -216,7 +301,7 @@ final class Transport implements AutoCloseable {
 
     private void pause(Call call, Duration pause, @Nullable OutcomeUnknownException lost) {
         try {
-            waiter.sleep(pause);
+            waiter.sleep(pause, () -> closed);
         } catch (InterruptedException e) {
             OverloadedException interrupted = interrupted(call);
             throw lost != null ? lost : interrupted;
@@ -224,18 +309,24 @@ final class Transport implements AutoCloseable {
     }
 
     /**
-     * Waits before the next attempt of a watch.
+     * Waits before the next attempt of a watch. Returns early if the client is closed.
      *
      * @param failures the number of failures in a row before this one
+     * @param ended whether the watch is closed; call {@link #wake} when that changes
      * @throws VarveException the failure, if the thread is interrupted
      */
-    void pauseAfter(VarveException failure, int failures) {
+    void pauseAfter(VarveException failure, int failures, BooleanSupplier ended) {
         try {
-            waiter.sleep(pause(failures, failure));
+            waiter.sleep(pause(failures, failure), () -> closed || ended.getAsBoolean());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw failure;
         }
+    }
+
+    /** Ends the pauses of watches that were closed. */
+    void wake() {
+        waiter.wake();
     }
 
     /**
@@ -243,66 +334,45 @@ final class Transport implements AutoCloseable {
      * exception for the failure.
      *
      * @param first the index of the server to try first
+     * @param impatient whether to give up a server that hangs before the timeout
      */
-    <T> Answer<T> sendOnce(Call call, BodyHandler<T> onSuccess, int first) {
+    <T> Answer<T> sendOnce(Call call, BodyHandler<T> onSuccess, int first, boolean impatient) {
+        requireOpen();
         BodyHandler<Body<T>> handler = info -> info.statusCode() / 100 == 2 || info.statusCode() == NOT_MODIFIED
                 ? BodySubscribers.mapping(onSuccess.apply(info), value -> new Body<T>(value, null))
                 : BodySubscribers.mapping(BodySubscribers.ofByteArray(), bytes -> new Body<T>(null, bytes));
-        Servers.Response<Body<T>> response = servers.send(call, handler, first);
+        Servers.Response<Body<T>> response;
+        try {
+            response = servers.send(call, handler, first, impatient);
+        } catch (InterruptedAnswerException | UnreachableException e) {
+            throw closed ? closedFailure() : e;
+        }
         HttpResponse<Body<T>> http = response.http();
         T value = http.body().value();
         if (value != null) {
             return new Answer<>(response.server(), http.statusCode(), http.headers(), value);
         }
         byte[] error = http.body().error();
-        VarveException failure = failure(call, http, error == null ? new byte[0] : error);
-        if (!isFinal(failure)) {
+        VarveException failure = ErrorResponses.failure(call, http, error == null ? new byte[0] : error);
+        boolean decided = failure instanceof NotFoundException
+                || (failure instanceof RefusedException refusal && ErrorResponses.isVarves(refusal));
+        if (!decided) {
             servers.avoid(response.server());
         }
         throw failure;
     }
 
-    private static VarveException failure(Call call, HttpResponse<?> response, byte[] body) {
-        int status = response.statusCode();
-        ReceivedProblem problem = ReceivedProblem.parse(status, body);
-        if (problem.is(ErrorCode.OUTCOME_UNKNOWN)) {
-            return new OutcomeUnknownException(problem.message(), null);
-        }
-        if (problem.is(ErrorCode.KEY_NOT_FOUND)) {
-            return new NotFoundException(problem.message());
-        }
-        // A gateway reported the failure. The server behind it may have received the request.
-        boolean gateway = problem.code().isEmpty() && status >= 500;
-        if (gateway && call.write()) {
-            return new OutcomeUnknownException(
-                    problem.message()
-                            + ". A gateway gave this answer, not the server: the write may or may not have been"
-                            + " applied.",
-                    null);
-        }
-        return status == 429 || status == 503
-                ? new OverloadedException(problem.message(), retryAfter(response), problem.code())
-                : RefusedException.of(status, problem, revision(response.headers()));
-    }
-
-    private static @Nullable String revision(HttpHeaders headers) {
+    /** Returns the revision in the header {@code ETag}, or null. */
+    static @Nullable String revision(HttpHeaders headers) {
         return headers.firstValue("ETag")
                 .map(tag -> tag.replaceFirst("^W/", "").replace("\"", ""))
                 .orElse(null);
     }
 
-    /** Accepts only seconds. The other form, a date, would depend on the clocks of both machines. */
-    private static Duration retryAfter(HttpResponse<?> response) {
-        return response.headers().firstValue("Retry-After").stream()
-                .filter(text -> text.matches("[0-9]{1,6}"))
-                .map(text -> Duration.ofSeconds(Long.parseLong(text)))
-                .findFirst()
-                .orElse(Duration.ZERO);
-    }
-
     @Override
     public void close() {
         closed = true;
+        waiter.wake();
         servers.close();
     }
 }

@@ -2,7 +2,7 @@ package dev.varve.client;
 
 import org.jspecify.annotations.Nullable;
 
-/** The client could not connect to any of the addresses. Nothing was sent, so nothing was applied. */
+/** The client could not connect to any of the addresses, or it is closed. Nothing was applied. */
 public final class UnreachableException extends VarveException {
     private static final long serialVersionUID = 1L;
 

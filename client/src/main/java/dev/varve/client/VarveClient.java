@@ -46,7 +46,7 @@ public final class VarveClient implements AutoCloseable {
 
     /** Creates a client with the given options. Nothing is sent yet. */
     public static VarveClient connect(String urls, ClientOptions options) {
-        return connect(urls, options, Waiter.SYSTEM);
+        return connect(urls, options, Waiter.system());
     }
 
     static VarveClient connect(String urls, ClientOptions options, Waiter waiter) {
@@ -60,7 +60,7 @@ public final class VarveClient implements AutoCloseable {
 
     /** Returns the same calls in a form that does not block. */
     public AsyncVarveClient async() {
-        return new AsyncVarveClient(this);
+        return new AsyncVarveClient(this, transport);
     }
 
     // ---- One key ----
@@ -95,7 +95,7 @@ public final class VarveClient implements AutoCloseable {
             return new Entry(
                     known.key(),
                     answer.isUnchanged() ? known.value() : answer.body(),
-                    left == null ? null : Duration.ofMillis(Long.parseLong(left)),
+                    left == null ? null : Duration.ofMillis(Math.max(1, Long.parseLong(left))),
                     answer.tag());
         } catch (NotFoundException missing) {
             return null;
@@ -116,7 +116,7 @@ public final class VarveClient implements AutoCloseable {
     public String put(byte[] key, byte[] value, PutOptions options) {
         Duration ttl = options.ttl();
         RequestTarget target = new RequestTarget(target(Routes.KEY, key))
-                .with(QueryParameters.TTL, ttl == null ? null : ttl.toMillis() + "ms");
+                .with(QueryParameters.TTL, ttl == null ? null : EntryJson.ttlText(ttl));
         return write(Call.change("PUT", target.text(), requireNonNull(value, "value"))
                 .with("If-None-Match", options.ifAbsent() ? "*" : null)
                 .with("If-Match", ifMatch(options.ifMatch())));
@@ -164,7 +164,9 @@ public final class VarveClient implements AutoCloseable {
     // ---- Several keys ----
 
     /**
-     * Makes several changes atomically, if their conditions hold.
+     * Makes several changes atomically, if their conditions hold. The server cannot recognise the repetition of a batch
+     * with more than 16 increments. Such a batch is never sent again after a lost response, and fails with an
+     * {@link OutcomeUnknownException} instead.
      *
      * @throws ConditionFailedException if a condition does not hold. Nothing was changed
      */
@@ -296,7 +298,7 @@ public final class VarveClient implements AutoCloseable {
 
     /** Reads all entries with a prefix into memory, and keeps them up to date. Close the copy. */
     public PrefixCopy copy(byte[] prefix) {
-        return new PrefixCopy(this, prefix).start();
+        return new PrefixCopy(this, transport, prefix).start();
     }
 
     // ---- Other routes ----
@@ -319,11 +321,10 @@ public final class VarveClient implements AutoCloseable {
      */
     public record Page(int status, String text) {}
 
-    /** Fetches a page from the first server that can be reached. */
+    /** Fetches a page from the first server that answers. */
     public Page page(String path) {
-        HttpResponse<String> response =
-                transport.sendOnce(Call.get(path), BodyHandlers.ofString(StandardCharsets.UTF_8));
-        return new Page(response.statusCode(), response.body());
+        HttpResponse<byte[]> response = transport.page(Call.get(path));
+        return new Page(response.statusCode(), new String(response.body(), StandardCharsets.UTF_8));
     }
 
     /**
@@ -380,7 +381,10 @@ public final class VarveClient implements AutoCloseable {
                 .text();
     }
 
-    /** Aborts all requests in flight and closes the connections. */
+    /**
+     * Aborts all requests in flight, ends all watches and copies, and closes the connections. Later calls fail with an
+     * {@link UnreachableException}.
+     */
     @Override
     public void close() {
         transport.close();

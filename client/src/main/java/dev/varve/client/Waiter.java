@@ -1,26 +1,41 @@
 package dev.varve.client;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /** Provides time and pauses, so that tests can replace both. */
 interface Waiter {
 
-    /** The clock of this machine. */
-    Waiter SYSTEM = new Waiter() {
-        @Override
-        public long nanoTime() {
-            return System.nanoTime();
-        }
+    /** Returns a waiter with the clock of this machine. */
+    static Waiter system() {
+        return new Waiter() {
+            @Override
+            public long nanoTime() {
+                return System.nanoTime();
+            }
 
-        @Override
-        public void sleep(Duration pause) throws InterruptedException {
-            Thread.sleep(pause);
-        }
-    };
+            @Override
+            public synchronized void sleep(Duration pause, BooleanSupplier ended) throws InterruptedException {
+                long end = nanoTime() + pause.toNanos();
+                for (long left = pause.toNanos(); left > 0 && !ended.getAsBoolean(); left = end - nanoTime()) {
+                    TimeUnit.NANOSECONDS.timedWait(this, left);
+                }
+            }
+
+            @Override
+            public synchronized void wake() {
+                notifyAll();
+            }
+        };
+    }
 
     /** Returns a monotonic time in nanoseconds. */
     long nanoTime();
 
-    /** Blocks for the given time. */
-    void sleep(Duration pause) throws InterruptedException;
+    /** Blocks for the given time, or until {@code ended} is true. */
+    void sleep(Duration pause, BooleanSupplier ended) throws InterruptedException;
+
+    /** Makes all sleeping threads check whether their pause has ended. */
+    default void wake() {}
 }

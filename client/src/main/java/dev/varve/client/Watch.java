@@ -8,12 +8,14 @@ import dev.varve.protocol.Routes;
 import java.io.InputStream;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reports the changes of keys as they are made: each write once, in the order of revisions. If the connection breaks or
- * is silent for too long, the watch continues at its place on the next server. For one thread at a time, but any thread
- * may close it.
+ * is silent for too long, or if the server loses its leader, the watch continues at its place on the next server. If no
+ * server takes it, the watch logs a warning and keeps trying. For one thread at a time, but any thread may close it or
+ * call {@link #isConnected}.
  */
 public final class Watch implements AutoCloseable {
 
@@ -22,6 +24,8 @@ public final class Watch implements AutoCloseable {
 
     /** A server that has sent nothing for so many heartbeats is given up. */
     private static final int HEARTBEATS_MISSED = 3;
+
+    private static final System.Logger logger = System.getLogger(Watch.class.getName());
 
     private final Transport transport;
     private final RequestTarget target;
@@ -41,6 +45,12 @@ public final class Watch implements AutoCloseable {
 
     /** The number of failures in a row. */
     private int failures;
+
+    /** Whether a server has ever taken this watch. */
+    private boolean begun;
+
+    /** The time after which {@link #startSoon} gives up; null at other times. */
+    private @Nullable Long startByNanos;
 
     private volatile boolean closed;
 
@@ -66,6 +76,16 @@ public final class Watch implements AutoCloseable {
         return this;
     }
 
+    /** Like {@link #start}, but fails if no server takes the watch within the client's time for retries. */
+    Watch startSoon() {
+        startByNanos = transport.nanoTime() + TimeUnit.NANOSECONDS.convert(transport.retryFor());
+        try {
+            return start();
+        } finally {
+            startByNanos = null;
+        }
+    }
+
     /**
      * Waits for the next write and returns it, or null after the watch was closed. While all servers are away, it waits
      * for them.
@@ -73,6 +93,7 @@ public final class Watch implements AutoCloseable {
      * @throws PositionLostException if the changes behind {@link #revision} are lost. Read the keys again, and start
      *     another watch from the revision of that read
      * @throws RefusedException if the user may not read the keys any more
+     * @throws UnreachableException if the client is closed
      */
     public @Nullable Changes next() {
         while (!closed) {
@@ -91,8 +112,17 @@ public final class Watch implements AutoCloseable {
         return at == null ? "" : at;
     }
 
+    /**
+     * Returns whether a server sends the changes, as far as {@link #next} has found out. If not, the watch is closed or
+     * is waiting for a server, and there may be writes that it has not reported yet.
+     */
+    public boolean isConnected() {
+        return lines != null && !closed && !transport.isClosed();
+    }
+
     /** Reads a line, or connects to a server if there is no connection. Returns null if there is no line. */
     private @Nullable WatchLine step() {
+        transport.requireOpen();
         String text;
         try {
             LineReader from = lines;
@@ -112,24 +142,47 @@ public final class Watch implements AutoCloseable {
             disconnect();
             askOthersOrThrow(e);
             return null;
+        } catch (RefusedException e) {
+            if (!begun || !ErrorResponses.isNoRoute(e)) {
+                throw e;
+            }
+            disconnect();
+            pauseOrThrow(e);
+            return null;
         }
-        WatchLine line = WatchLine.parse(text);
+        return take(text);
+    }
+
+    private WatchLine take(String text) {
+        WatchLine line;
+        try {
+            line = WatchLine.parse(text);
+        } catch (InterruptedAnswerException e) {
+            disconnect(); // The next call must not skip the line.
+            throw e;
+        }
         if (line.end() != null) {
             disconnect();
             end(line.end());
+            return line;
         }
         if (line.revision() != null) {
             revision = line.revision();
             without = 0;
-            failures = 0;
         }
+        if (failures > transport.servers().size()) {
+            logger.log(System.Logger.Level.INFO, "The watch is connected again.");
+        }
+        failures = 0;
         return line;
     }
 
     private void connect() {
         Call call =
                 Call.get(target.with(QueryParameters.AFTER, revision).text()).withPatience(patience);
-        Transport.Answer<InputStream> answer = transport.sendOnce(call, BodyHandlers.ofInputStream(), server);
+        Transport.Answer<InputStream> answer = transport.sendOnce(
+                call, BodyHandlers.ofInputStream(), server, transport.servers().size() > 1);
+        begun = true;
         server = answer.server();
         lines = new LineReader(answer.body());
         if (closed) {
@@ -172,10 +225,19 @@ public final class Watch implements AutoCloseable {
         if (closed) {
             return;
         }
-        if (Thread.currentThread().isInterrupted() || !transport.wasReached()) {
+        transport.requireOpen();
+        int servers = transport.servers().size();
+        boolean triedAll = failure instanceof UnreachableException || failures + 1 >= servers;
+        boolean late = startByNanos != null && transport.nanoTime() - startByNanos >= 0;
+        if (Thread.currentThread().isInterrupted() || (triedAll && (late || !transport.wasReached()))) {
             throw failure;
         }
-        transport.pauseAfter(failure, failures);
+        if (failures == servers) {
+            logger.log(
+                    System.Logger.Level.WARNING,
+                    "No server takes the watch, so it reports no changes until one does. " + failure.getMessage());
+        }
+        transport.pauseAfter(failure, failures, () -> closed);
         failures++;
     }
 
@@ -183,6 +245,7 @@ public final class Watch implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        transport.wake();
         LineReader from = lines;
         if (from != null) {
             from.close();

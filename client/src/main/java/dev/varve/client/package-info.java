@@ -40,9 +40,9 @@
  * <li>{@link dev.varve.client.OutcomeUnknownException}: it may or may not have been applied.
  * </ul>
  *
- * <p><b>Retries.</b> The client repeats requests for {@code retryFor}: on the next server if one cannot be reached,
- * after the requested pause if the server is overloaded, and if the response was lost. Every write has an
- * {@code Idempotency-Key}, so the server applies it only once.
+ * <p><b>Retries.</b> The client repeats requests for {@code retryFor}: on the next server if one cannot be reached or
+ * hangs, after the requested pause if the server is overloaded, and if the response was lost. A write is repeated after
+ * a lost response only with its {@code Idempotency-Key}, so the server applies it only once.
  *
  * <p><b>Threads.</b> Any number of threads may use a client. It sends up to 256 requests at a time, and others wait. A
  * range reader or watch belongs to one thread at a time.

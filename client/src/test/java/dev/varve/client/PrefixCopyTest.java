@@ -3,7 +3,9 @@ package dev.varve.client;
 import static dev.varve.client.ScriptedServer.answer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -27,6 +29,25 @@ class PrefixCopyTest {
         Map<String, String> text = new TreeMap<>();
         copy.entries().forEach((key, value) -> text.put(new String(key, UTF_8), new String(value, UTF_8)));
         return text;
+    }
+
+    @Test
+    void itSaysWhenItsConnectionIsSilentAndFailsWithItsClient() throws Exception {
+        try (ScriptedServer server =
+                ScriptedServer.stalling(entries(entry("a", "1"), "7-1"), "HTTP/1.1 200 OK\r\n\r\n", "")) {
+            VarveClient client = VarveClient.connect(
+                    server.url(), ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(3)));
+            PrefixCopy copy = client.copy(new byte[0]);
+            while (!copy.isConnected()) {
+                Thread.sleep(1); // Ends with an exception when the test has taken too long.
+            }
+            server.awaitRequests(3);
+            assertThat(copy.isConnected()).isFalse();
+            assertThat(text(copy)).containsOnlyKeys("a");
+
+            client.close();
+            assertThatThrownBy(copy::entries).hasMessage("The client is closed.");
+        }
     }
 
     @Test

@@ -25,7 +25,8 @@ class RequestSlotsTest {
         SplittableRandom random = new SplittableRandom(1);
         for (int i = 0; i < 3_000_000; i++) {
             while (inFlight.size() >= Transport.IN_FLIGHT_MAX || (!inFlight.isEmpty() && random.nextBoolean())) {
-                slots.release(inFlight.remove(), random.nextBoolean());
+                slots.release(
+                        inFlight.remove(), random.nextBoolean() ? RequestSlots.End.ANSWERED : RequestSlots.End.UNKNOWN);
             }
             RequestSlots.Slot slot = slots.take();
             inFlight.add(slot);
@@ -36,5 +37,15 @@ class RequestSlotsTest {
                     .isTrue();
         }
         assertThat(remembered).hasSizeLessThanOrEqualTo(1 << 16).hasSizeLessThan(REMEMBERED_MAX);
+    }
+
+    @Test
+    void aSlotThatTheServerKnowsIsPreferredToOneWithoutRoom() {
+        RequestSlots slots = new RequestSlots();
+        RequestSlots.Slot known = slots.take();
+        RequestSlots.Slot refused = slots.take();
+        slots.release(known, RequestSlots.End.ANSWERED);
+        slots.release(refused, RequestSlots.End.NO_ROOM);
+        assertThat(slots.take()).isSameAs(known);
     }
 }

@@ -109,6 +109,18 @@ final class ScriptedServer implements AutoCloseable {
         return text.lines().findFirst().orElseThrow() + "\n" + new String(body, StandardCharsets.ISO_8859_1);
     }
 
+    /** Waits until this many requests have arrived. The test's timeout ends the wait. */
+    void awaitRequests(int count) throws InterruptedException {
+        while (requests.size() < count) {
+            Thread.sleep(1);
+        }
+    }
+
+    /** Sends more of a response on a connection that was left open. */
+    void send(int connection, String text) throws IOException {
+        accepted.get(connection).getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
+    }
+
     /** Refuses further connections. */
     void stopListening() {
         try {

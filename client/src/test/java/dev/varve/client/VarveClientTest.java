@@ -2,6 +2,7 @@ package dev.varve.client;
 
 import static dev.varve.client.ScriptedServer.answer;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,8 +14,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class VarveClientTest {
 
@@ -39,7 +43,7 @@ class VarveClientTest {
         }
 
         @Override
-        public void sleep(Duration pause) {
+        public void sleep(Duration pause, BooleanSupplier ended) {
             beforeSleep.run();
             pauses.add(pause);
             now += pause.toNanos();
@@ -224,13 +228,79 @@ class VarveClientTest {
     }
 
     @Test
-    void aWriteGoesWithoutANameIfTheServerRemembersTooMany() throws IOException {
-        String full = answer("429 x", "", "{\"code\":\"too-many-idempotency-keys\",\"title\":\"Too many\"}");
-        try (ScriptedServer server = new ScriptedServer(full, OK);
+    void aWriteKeepsItsNameIfTheServerRemembersTooMany() throws IOException {
+        String full = answer(
+                "429 x", "Retry-After: 6\r\n", "{\"code\":\"too-many-idempotency-keys\",\"title\":\"Too many\"}");
+        try (ScriptedServer server = new ScriptedServer(full, full, OK);
                 VarveClient client = client(server.url())) {
-            client.put(KEY, KEY);
-            assertThat(server.names()).last().isEqualTo("");
+            assertThatThrownBy(() -> client.put(KEY, KEY))
+                    .isInstanceOf(OverloadedException.class)
+                    .hasMessage("Too many");
+            assertThat(server.names()).hasSize(2).allMatch(name -> name.endsWith("/0/1"));
         }
+    }
+
+    @Test
+    void aGatewaysRefusalOfARepetitionIsNotFinal() throws IOException {
+        String noRoute = answer("404 x", "", "404 page not found");
+        String ownCode = answer("502 x", "", "{\"code\":\"BadGateway\"}");
+        try (ScriptedServer server =
+                        new ScriptedServer(ownCode, noRoute, answer("403 x", "", ""), answer("200 OK", "", "1"));
+                VarveClient client = client(server.url())) {
+            assertThat(client.increment(KEY, 1)).isEqualTo(1);
+            assertThat(server.names()).hasSize(4).containsOnly(server.names().getFirst());
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "401, unauthenticated, false",
+        "403, not-allowed, false",
+        "404, no-such-route, false",
+        "507, disk-full, false",
+        "422, idempotency-key-reused, false",
+        "412, precondition-failed, true",
+        "409, not-a-number, true"
+    })
+    void onlyAnAnswerAboutTheWriteSettlesALostAttempt(int status, String code, boolean settles) throws IOException {
+        String refusal = answer(status + " x", "", "{\"code\":\"" + code + "\",\"title\":\"No\"}");
+        try (ScriptedServer server = new ScriptedServer("", refusal);
+                VarveClient client = client(server.url())) {
+            assertThatThrownBy(() -> client.increment(KEY, 1))
+                    .isInstanceOf(settles ? RefusedException.class : OutcomeUnknownException.class)
+                    .hasMessageEndingWith("No");
+        }
+    }
+
+    @Test
+    void anyDeadlineIsReadAndCanBePutBack() throws IOException {
+        long longest = Long.MAX_VALUE / 1000;
+        String list = "{\"entries\":[{\"key\":\"a\",\"value\":\"\",\"ttl\":\"" + longest + "ms\"}],\"next\":null}";
+        try (ScriptedServer server = new ScriptedServer(
+                        answer("200 OK", "", list),
+                        answer("200 OK", "Varve-Expires-In: " + longest + "\r\n", ""),
+                        answer("200 OK", "Varve-Expires-In: 0\r\n", ""),
+                        OK,
+                        OK);
+                VarveClient client = client(server.url())) {
+            Duration listed =
+                    client.list(RangeQuery.prefix(KEY)).entries().getFirst().ttl();
+            assertThat(listed).isEqualTo(Duration.ofMillis(longest));
+            assertThat(requireNonNull(client.getEntry(KEY)).ttl()).isEqualTo(listed);
+            Duration ending = requireNonNull(client.getEntry(KEY)).ttl();
+            client.put(KEY, KEY, PutOptions.defaults().withTtl(listed));
+            client.put(KEY, KEY, PutOptions.defaults().withTtl(ending));
+            assertThat(server.requests().get(3)).contains("ttl=" + longest + "ms ");
+            assertThat(server.requests().get(4)).contains("ttl=1ms ");
+        }
+    }
+
+    @Test
+    void aRangeToTheLastKeyHasNoEnd() {
+        assertThat(RangeQuery.between(KEY, RangeQuery.endOf(new byte[0]))
+                        .keysTarget()
+                        .text())
+                .isEqualTo("/v1/keys?start=key");
     }
 
     @Test
@@ -299,7 +369,9 @@ class VarveClientTest {
                 ScriptedServer well = new ScriptedServer(answer("200 OK", "", "v"));
                 VarveClient client = VarveClient.connect(
                         silent.url() + "," + well.url(),
-                        ClientOptions.defaults().withRequestTimeout(Duration.ofMillis(200)))) {
+                        ClientOptions.defaults()
+                                .withRequestTimeout(Duration.ofMillis(200))
+                                .withRetryFor(Duration.ZERO))) {
             assertThatThrownBy(() -> client.get(KEY)).isInstanceOf(InterruptedAnswerException.class);
             assertThat(client.get(KEY)).isEqualTo(new byte[] {'v'});
         }

@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -146,6 +148,86 @@ class WatchTest {
                     client.async().watch(PREFIX, "7-1", changes -> first.complete(changes.revision()));
             assertThat(first).succeedsWithin(Duration.ofSeconds(60)).isEqualTo("7-2");
             assertThat(watch.cancel(true)).isTrue();
+        }
+    }
+
+    @Test
+    void aWriteWaitsUntilAnEarlierWatchHasStarted() throws Exception {
+        try (ScriptedServer server = ScriptedServer.stalling("", answer("200 OK", "", "v"), answer("200 OK", "", ""));
+                VarveClient client = VarveClient.connect(server.url())) {
+            CompletableFuture<String> reported = new CompletableFuture<>();
+            var _ = client.async().watch(PREFIX, null, changes -> reported.complete(changes.revision()));
+            CompletableFuture<Void> put = client.async().put(PREFIX, PREFIX);
+            server.awaitRequests(1);
+            client.get(PREFIX);
+            assertThat(server.requests()).as("reads do not wait").hasSize(2).allMatch(line -> line.startsWith("GET"));
+
+            server.send(0, lines(progress(1), put(2)));
+            put.get();
+            assertThat(reported.get()).isEqualTo("7-2");
+        }
+    }
+
+    @Test
+    void aWatchThatCannotStartNowFailsAndLetsTheWritesGo() throws Exception {
+        String full = answer("503 x", "", "{\"code\":\"too-many-watches\",\"title\":\"Too many\"}");
+        try (ScriptedServer server = new ScriptedServer(full, answer("200 OK", "", ""));
+                VarveClient client = VarveClient.connect(
+                        server.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
+            CompletableFuture<Void> watch = client.async().watch(PREFIX, null, _ -> {});
+            client.put(PREFIX, PREFIX);
+            assertThatThrownBy(watch::get).hasCauseInstanceOf(OverloadedException.class);
+        }
+    }
+
+    @Test
+    void aProgramCanWaitForTheStart() throws Exception {
+        try (ScriptedServer server = ScriptedServer.stalling(lines(progress(1), put(2)));
+                VarveClient client = VarveClient.connect(server.url())) {
+            Watch watch = client.async().watch(PREFIX, null).get();
+            assertThat(watch.revision()).isEqualTo("7-1");
+            CompletableFuture<String> reported = new CompletableFuture<>();
+            var _ = client.async().follow(watch, changes -> reported.complete(changes.revision()));
+            assertThat(reported.get()).isEqualTo("7-2");
+        }
+    }
+
+    @Test
+    void aLineThatIsNotUnderstoodIsNotSkipped() throws IOException {
+        try (ScriptedServer server = new ScriptedServer(lines("{\"revision\":\"7-2\",\"chan", put(3)), lines(put(2)));
+                VarveClient client = VarveClient.connect(server.url());
+                Watch watch = client.watch(PREFIX, "7-1")) {
+            assertThatThrownBy(watch::next).isInstanceOf(InterruptedAnswerException.class);
+            assertThat(revision(watch)).isEqualTo("7-2");
+        }
+    }
+
+    /** A 503 makes the second watch pause for longer than the test may take. */
+    @ParameterizedTest
+    @ValueSource(strings = {"200 OK", "503 x\r\nRetry-After: 9999\r\nContent-Length: 0"})
+    void closingTheClientEndsItsWatches(String second) throws Exception {
+        String head = "HTTP/1.1 200 OK\r\n\r\n";
+        try (ScriptedServer server = ScriptedServer.stalling(head, "HTTP/1.1 " + second + "\r\n\r\n")) {
+            VarveClient client = VarveClient.connect(server.url());
+            Watch watch = client.watch(PREFIX, "7-1");
+            FutureTask<Changes> next = new FutureTask<>(watch::next);
+            Thread.startVirtualThread(next);
+            CompletableFuture<Void> future = client.async().watch(PREFIX, "7-1", _ -> {});
+            server.awaitRequests(2);
+            assertThat(watch.isConnected()).isTrue();
+
+            client.close();
+
+            assertThat(watch.isConnected()).isFalse();
+            for (ThrowingCallable call : List.<ThrowingCallable>of(
+                    next::get,
+                    future::get,
+                    () -> client.get(PREFIX),
+                    () -> client.put(PREFIX, PREFIX),
+                    () -> client.page("/readyz"),
+                    () -> client.watch(PREFIX, null))) {
+                assertThatThrownBy(call).hasMessageEndingWith("The client is closed.");
+            }
         }
     }
 

@@ -1,0 +1,134 @@
+package dev.varve.client;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandler;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpTimeoutException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BinaryOperator;
+
+/**
+ * Tells a server that hangs from a request that is slow. While a response is late, a probe asks the same server for a
+ * health page. A server that answers the probe gets the whole timeout for the request. Any other is given up early, so
+ * that the next server can answer within the timeout.
+ *
+ * <p>Thread-safe. Requests that wait for the same server share one probe.
+ */
+final class Probes {
+
+    private static final Duration QUIET_MAX = Duration.ofSeconds(2);
+
+    private final HttpClient http;
+
+    /** How long a response may be late before each probe. */
+    private final Duration quiet;
+
+    /** The time limit of a probe. */
+    private final Duration timeout;
+
+    private final Map<URI, CompletableFuture<Boolean>> running = new ConcurrentHashMap<>();
+
+    Probes(HttpClient http, ClientOptions options, int servers) {
+        BinaryOperator<Duration> min = BinaryOperator.minBy(Comparator.naturalOrder());
+        // Even if all servers but one hang, a part of the timeout is left for that one.
+        Duration part = options.requestTimeout().dividedBy(2L * servers).plusMillis(1);
+        this.http = http;
+        this.quiet = min.apply(part, QUIET_MAX);
+        this.timeout = min.apply(part, options.connectTimeout());
+    }
+
+    /** The server has answered neither a request nor the probe. */
+    static final class HangException extends HttpTimeoutException {
+        private static final long serialVersionUID = 1L;
+
+        HangException(URI probe) {
+            super("no answer, and the health check " + probe + " failed");
+        }
+    }
+
+    /** Returns whether a health page answers in time, and without a server error. */
+    boolean isUp(URI page) throws InterruptedException {
+        try {
+            return probe(page).get();
+        } catch (ExecutionException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Sends a request, and waits for the response as long as a health page of its server is up.
+     *
+     * @throws HangException if the page is not
+     */
+    <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> handler, URI page)
+            throws IOException, InterruptedException {
+        // Not sendAsync: its futures complete in the common pool, which the program may keep busy.
+        CompletableFuture<HttpResponse<T>> response = new CompletableFuture<>();
+        Thread sender = Thread.ofVirtual().name("varve-request").start(() -> {
+            try {
+                response.complete(http.send(request, handler));
+            } catch (Throwable e) {
+                response.completeExceptionally(e);
+            }
+        });
+        try {
+            while (true) {
+                try {
+                    return response.get(quiet.toNanos(), TimeUnit.NANOSECONDS);
+                } catch (TimeoutException late) {
+                    CompletableFuture<Boolean> up = probe(page);
+                    CompletableFuture.anyOf(response, up).get();
+                    if (!response.isDone() && !up.get()) {
+                        throw new HangException(page);
+                    }
+                }
+            }
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException known ? known : new IOException(e.getCause());
+        } finally {
+            if (!response.isDone()) {
+                sender.interrupt(); // Closes the connection.
+            }
+        }
+    }
+
+    private CompletableFuture<Boolean> probe(URI page) {
+        CompletableFuture<Boolean> up = new CompletableFuture<>();
+        CompletableFuture<Boolean> shared = running.putIfAbsent(page, up);
+        if (shared != null) {
+            return shared;
+        }
+        Thread.ofVirtual().name("varve-probe").start(() -> {
+            boolean answered = false;
+            try {
+                answered = fetch(page);
+            } finally {
+                running.remove(page);
+                up.complete(answered);
+            }
+        });
+        return up;
+    }
+
+    private boolean fetch(URI page) {
+        try {
+            HttpRequest request = HttpRequest.newBuilder(page).timeout(timeout).build();
+            BodyHandler<Void> handler =
+                    head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), timeout);
+            return http.send(request, handler).statusCode() < 500;
+        } catch (IOException | InterruptedException e) {
+            return false;
+        }
+    }
+}
