@@ -50,10 +50,15 @@ public final class LocalSequencer implements AutoCloseable {
      * @param coldReads runs reads that may wait for the disk
      */
     public LocalSequencer(Store store, Executor coldReads) {
+        this(store, coldReads, ClusterLevel.HIGHEST);
+    }
+
+    /** @param newLevel the level that a new store gets with its first write */
+    public LocalSequencer(Store store, Executor coldReads, int newLevel) {
         this.store = store;
         Log log = store.state().log();
         boolean isNew = log.lastIndex() == 1 && log.recovered().records() == 0;
-        this.levelDue = new AtomicInteger(isNew ? ClusterLevel.HIGHEST : 0);
+        this.levelDue = new AtomicInteger(isNew ? newLevel : 0);
         this.users = new Users(store.state(), log.clock()::micros, coldReads);
         this.sequencer = new WriteSequencer(
                 StateReader.of(store, log.clock()::steadyMicros, users),

@@ -1,6 +1,7 @@
 package dev.varve.server;
 
 import dev.varve.replication.members.NodeCertificate;
+import dev.varve.replication.members.NodeProfile;
 import dev.varve.server.metrics.Gauge;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
@@ -15,8 +16,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The certificates of all ports. Renewed files are used without a restart, and the log warns before a certificate
- * expires. Thread-safe.
+ * The certificates of all ports. Renewed files are used without a restart, and the log says when a certificate will
+ * expire soon, or has expired. Thread-safe.
  */
 final class CertificateWatch implements AutoCloseable {
 
@@ -103,6 +104,11 @@ final class CertificateWatch implements AutoCloseable {
 
     List<WatchedCertificate<?>> watched() {
         return List.copyOf(watched);
+    }
+
+    /** Returns the certificates that new connections use. */
+    List<NodeProfile.Certificate> inUse() {
+        return watched.stream().map(WatchedCertificate::inUse).toList();
     }
 
     /** Returns how long each certificate is valid. */

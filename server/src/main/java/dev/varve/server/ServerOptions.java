@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,8 @@ import org.jspecify.annotations.Nullable;
  *     true if there is a first administrator
  * @param warmUp true to have the code of requests compiled after the start, before {@code /readyz} answers 200.
  *     Requests are served meanwhile. Has no effect with one processor or a heap below 128 MiB. Default: false
+ * @param maxLevel the highest level to which requests may raise the store or the cluster, so that older versions can
+ *     still open the data. Default: no limit
  */
 public record ServerOptions(
         Path data,
@@ -60,7 +63,8 @@ public record ServerOptions(
         boolean insecure,
         @Nullable FirstAdministrator firstAdministrator,
         boolean closedWithoutUsers,
-        boolean warmUp) {
+        boolean warmUp,
+        int maxLevel) {
 
     private static final int THREADS_MAX = 1024;
     private static final long REQUEST_MEMORY_BYTES_MIN = 32L << 20;
@@ -112,6 +116,13 @@ public record ServerOptions(
         bounds("readThreads", readThreads, 1, THREADS_MAX);
         bounds("maxQueuedReads", maxQueuedReads, 1, 1_000_000);
         bounds("requestMemoryBytes", requestMemoryBytes, largestBodyBytes(store), 1L << 40);
+        if (maxLevel < 0) {
+            throw new IllegalArgumentException("--max-level is " + maxLevel + ", but must be at least 0");
+        }
+        if (firstAdministrator != null && maxLevel < ClusterLevel.USERS) {
+            throw new IllegalArgumentException("--first-admin-file needs level " + ClusterLevel.USERS
+                    + ", but --max-level is " + maxLevel + ". Leave out one of the two options");
+        }
         if (nodeId != null && !nodeId.matches("[A-Za-z0-9._-]{1,64}")) {
             throw new IllegalArgumentException("the node id (--node-id) is \"" + nodeId
                     + "\", but must be 1 to 64 letters, digits, '-', '_' or '.'");
@@ -165,6 +176,7 @@ public record ServerOptions(
         private @Nullable FirstAdministrator firstAdministrator;
         private boolean closedWithoutUsers;
         private boolean warmUp;
+        private int maxLevel = Integer.MAX_VALUE;
 
         private Builder(Path data) {
             this.data = data;
@@ -273,6 +285,12 @@ public record ServerOptions(
             return this;
         }
 
+        @CanIgnoreReturnValue
+        public Builder maxLevel(int level) {
+            maxLevel = level;
+            return this;
+        }
+
         /**
          * The options.
          *
@@ -303,7 +321,8 @@ public record ServerOptions(
                     insecure,
                     firstAdministrator,
                     closedWithoutUsers || firstAdministrator != null,
-                    warmUp);
+                    warmUp,
+                    maxLevel);
         }
     }
 }

@@ -4,6 +4,7 @@ import dev.varve.commands.users.Right;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCertificate;
 import dev.varve.replication.members.NodeCredentials;
+import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.RestartingNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
@@ -121,7 +122,8 @@ public final class VarveServer implements AutoCloseable {
     private static VarveServer start(ServerOptions options, Environment environment, Runnable onLive) {
         InetSocketAddress address = listenAddress(options);
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
-        ClusterOptions cluster = cluster(options, certificates.node());
+        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse);
+        ClusterOptions cluster = cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads());
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
         HttpListener http;
@@ -137,7 +139,8 @@ public final class VarveServer implements AutoCloseable {
         try {
             resp = listenToRedisClients(options, environment, http, certificates);
             certificates.start();
-            served = open(options, cluster, environment, reads, http::awaiting);
+            served = open(options, cluster, profile, environment, reads, http::awaiting);
+            everySecond(http, served, new LevelLog(profile.maxLevel()));
             boolean warmsUp = options.warmUp() && WarmUp.isAffordable();
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
@@ -153,6 +156,20 @@ public final class VarveServer implements AutoCloseable {
             }
             throw e;
         }
+    }
+
+    /** Does the small periodic tasks now, and then until the port is closed. */
+    private static void everySecond(HttpListener http, ServedStore served, LevelLog levels) {
+        try {
+            served.users().known().uses().sweep();
+            Store store = served.store();
+            if (store.revision() > 0) { // A new store gets its level with its first write.
+                levels.look(store.state().clusterLevel());
+            }
+        } catch (StoreException e) {
+            logger.debug("The store is being replaced", e);
+        }
+        http.later(() -> everySecond(http, served, levels), TimeUnit.SECONDS.toMillis(1));
     }
 
     /** Opens the HTTP port before there is a store. */
@@ -361,7 +378,8 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Converts the settings for the node; null if it belongs to no cluster. */
-    private static @Nullable ClusterOptions cluster(ServerOptions options, @Nullable NodeCertificate certificate) {
+    private static @Nullable ClusterOptions cluster(
+            ServerOptions options, @Nullable NodeCertificate certificate, NodeProfile profile) {
         ClusterSettings settings = options.cluster();
         String node = options.nodeId();
         if (settings == null || node == null) {
@@ -386,13 +404,15 @@ public final class VarveServer implements AutoCloseable {
                 settings.logRetentionBytes(),
                 settings.catchUpBytesPerSecond(),
                 settings.rebuild(),
-                settings.forceNewCluster());
+                settings.forceNewCluster(),
+                profile);
     }
 
     /** @param onWaiting receives the reason if the node has to wait for its store */
     private static ServedStore open(
             ServerOptions options,
             @Nullable ClusterOptions cluster,
+            NodeProfile profile,
             Environment environment,
             Executor reads,
             Consumer<String> onWaiting) {
@@ -401,7 +421,8 @@ public final class VarveServer implements AutoCloseable {
                 return RestartingNode.start(cluster, options.data(), options.store(), environment, reads, onWaiting);
             }
             Store store = Store.open(options.data(), withRetention(options.store()), environment);
-            return new StandaloneStore(store, options.nodeId() != null ? options.nodeId() : store.nodeId(), reads);
+            return new StandaloneStore(
+                    store, options.nodeId() != null ? options.nodeId() : store.nodeId(), profile, reads);
         } catch (IOException e) {
             throw new StartupException("The cluster node cannot start: " + e.getMessage(), e);
         } catch (StoreException e) {

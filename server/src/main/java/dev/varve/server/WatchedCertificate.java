@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.members.NodeProfile;
 import dev.varve.server.metrics.Gauge;
 import io.prometheus.metrics.model.snapshots.Labels;
 import java.io.IOException;
@@ -13,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The certificate of a port, with the files that it comes from. Thread safety: {@link #look} and {@link #warning} run
- * on one thread, {@link #gauge} on any.
+ * on one thread, {@link #gauge} and {@link #inUse} on any.
  *
  * @param <F> the content of the files; compared, because Kubernetes replaces links and not files
  */
@@ -21,6 +22,7 @@ final class WatchedCertificate<F> {
 
     private static final Duration WARNED_BEFORE = Duration.ofDays(30);
     private static final Duration WARNED_EVERY = Duration.ofDays(1);
+    private static final Duration EXPIRED_EVERY = Duration.ofHours(1);
 
     private static final Logger logger = LoggerFactory.getLogger(WatchedCertificate.class);
 
@@ -46,8 +48,8 @@ final class WatchedCertificate<F> {
      */
     record Port(String name, String options, String subject, String peers) {
 
-        static final Port HTTP = new Port(
-                "http", "--tls", "The certificate of the HTTP port (--tls-cert), or its authority's,", "clients");
+        static final Port HTTP =
+                new Port("http", "--tls", "The certificate for clients (--tls-cert), or its authority's,", "clients");
 
         static final Port RAFT = new Port(
                 "raft",
@@ -84,6 +86,11 @@ final class WatchedCertificate<F> {
         this.clock = clock;
     }
 
+    /** The certificate that new connections use. */
+    NodeProfile.Certificate inUse() {
+        return new NodeProfile.Certificate(port.name(), expires.get());
+    }
+
     /** How long the certificate is still valid; negative if it has expired. */
     Gauge gauge() {
         return new Gauge(
@@ -93,13 +100,13 @@ final class WatchedCertificate<F> {
                 () -> Duration.between(clock.instant(), expires.get()).toSeconds());
     }
 
-    /** Loads changed files, and warns once a day if the certificate expires soon. */
+    /** Loads changed files, and logs the {@linkplain #warning warning} that is due. */
     void look() {
         try {
-            F now = files.get();
-            if (!now.equals(used)) {
-                renewal.use(now);
-                used = now;
+            F read = files.get();
+            if (!read.equals(used)) {
+                renewal.use(read);
+                used = read;
                 warned = null;
                 logger.info(
                         "New connections to the {} port use the renewed certificate, valid until {}",
@@ -117,28 +124,39 @@ final class WatchedCertificate<F> {
                         words);
             }
         }
-        String warning = warning(clock.instant());
-        if (warning != null) {
+        Instant now = clock.instant();
+        String warning = warning(now);
+        if (warning != null && now.isBefore(expires.get())) {
             logger.warn("{}", warning);
+        } else if (warning != null) {
+            logger.error("{}", warning);
         }
     }
 
     /**
      * Returns the warning that is due now, or null. One is due every day, starting 30 days before the certificate
-     * expires.
+     * expires. Another one is due as soon as it has expired, and then every hour.
      */
     @Nullable
     String warning(Instant now) {
         Instant end = expires.get();
-        boolean due = warned == null || !now.isBefore(warned.plus(WARNED_EVERY));
+        boolean expired = !now.isBefore(end);
+        boolean due = warned == null
+                || (expired && warned.isBefore(end))
+                || !now.isBefore(warned.plus(expired ? EXPIRED_EVERY : WARNED_EVERY));
         if (!due || now.isBefore(end.minus(WARNED_BEFORE))) {
             return null;
         }
         warned = now;
         String remedy = "Replace the file; a restart is not needed";
-        return now.isBefore(end)
-                ? port.subject() + " expires in " + Duration.between(now, end).toDays() + " days, on " + end + ". "
-                        + remedy
-                : port.subject() + " expired on " + end + ": " + port.peers() + " refuse new connections. " + remedy;
+        return expired
+                ? port.subject() + " expired on " + end + ": " + port.peers() + " refuse new connections. " + remedy
+                : port.subject() + " expires in " + words(Duration.between(now, end)) + ", on " + end + ". " + remedy;
+    }
+
+    private static String words(Duration left) {
+        return left.toDays() >= 2
+                ? left.toDays() + " days"
+                : left.toHours() >= 2 ? left.toHours() + " hours" : "less than two hours";
     }
 }

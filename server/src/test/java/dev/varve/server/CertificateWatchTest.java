@@ -112,6 +112,19 @@ class CertificateWatchTest {
     }
 
     @Test
+    void theExpiryIsLoggedAtOnceAndThenHourly() throws Exception {
+        try (CertificateWatch watch = watch(tls("a", 60))) {
+            WatchedCertificate<?> certificate = watch.watched().getFirst();
+            Instant end = start.plus(Duration.ofDays(60));
+            assertThat(certificate.warning(end.minusSeconds(20))).contains("expires in less than two hours");
+            assertThat(certificate.warning(end.minusSeconds(10))).isNull();
+            assertThat(certificate.warning(end)).contains("expired on " + end);
+            assertThat(certificate.warning(end.plusSeconds(10))).isNull();
+            assertThat(certificate.warning(end.plusSeconds(3600))).contains("expired on");
+        }
+    }
+
+    @Test
     void aServerDoesNotStartWithACertificateThatHasExpired() throws Exception {
         Tls expired = tls("a", -1);
         assertThatThrownBy(() -> watch(expired))

@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import dev.varve.commands.users.Secret;
+import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserTable;
 import dev.varve.commands.users.Users;
@@ -52,6 +53,11 @@ public final class AccessControl {
 
     long nowMicros() {
         return known().nowMicros();
+    }
+
+    /** Records that a valid secret is being used; see {@link SecretUses#begin}. */
+    SecretUses.Use use(long secretId) {
+        return known().uses().begin(secretId);
     }
 
     private Users known() {

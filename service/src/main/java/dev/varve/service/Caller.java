@@ -3,6 +3,7 @@ package dev.varve.service;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Right;
+import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserTable;
 import dev.varve.storage.KeyRange;
@@ -21,6 +22,7 @@ public final class Caller {
     private final long expiresMicros;
     private final String address;
     private final Sender sender;
+    private final SecretUses.Use use;
 
     /**
      * @param table the table in which the user was found
@@ -36,6 +38,7 @@ public final class Caller {
         this.expiresMicros = expiresMicros;
         this.address = address;
         this.sender = new Sender(user.name(), table.revision(), secretId);
+        this.use = access.use(secretId);
     }
 
     /** The name of the user; {@code anonymous} if the request has no secret. */
@@ -58,9 +61,16 @@ public final class Caller {
         return user.name().equals(User.ADMIN_SECRET);
     }
 
-    /** True if no user was changed since the caller was found, and the secret has not expired. */
+    /**
+     * True if no user was changed since the caller was found, and the secret has not expired. The call then counts as a
+     * use of the secret.
+     */
     public boolean isCurrent() {
-        return table == access.table() && (expiresMicros == 0 || access.nowMicros() < expiresMicros);
+        boolean current = table == access.table() && (expiresMicros == 0 || access.nowMicros() < expiresMicros);
+        if (current) {
+            use.note();
+        }
+        return current;
     }
 
     /**

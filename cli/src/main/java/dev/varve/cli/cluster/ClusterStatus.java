@@ -11,9 +11,19 @@ import org.jspecify.annotations.Nullable;
  * @param cluster null if the store is served alone
  * @param node who was asked
  * @param leader who leads, or null
+ * @param level the level of the data; null if the server is too old to say
+ * @param oldestVersion the oldest version that can read this level
+ * @param expired the certificates that have expired
  */
 record ClusterStatus(
-        @Nullable String cluster, String node, @Nullable String leader, long term, List<Member> members) {
+        @Nullable String cluster,
+        String node,
+        @Nullable String leader,
+        long term,
+        @Nullable String level,
+        String oldestVersion,
+        List<Member> members,
+        List<Certificate> expired) {
 
     /** One node. */
     record Member(
@@ -26,7 +36,11 @@ record ClusterStatus(
             long appliedIndex,
             long lag,
             String trouble,
-            String version) {}
+            String version,
+            String maxLevel) {}
+
+    /** The certificate of a port of a node. */
+    record Certificate(String id, String port, String expires) {}
 
     /** True if somebody leads, and all nodes are reachable members. */
     boolean isWhole() {
@@ -42,7 +56,16 @@ record ClusterStatus(
                 fields.getOrDefault("node", ""),
                 fields.get("leader"),
                 Long.parseLong(fields.getOrDefault("term", "0")),
-                page.list("members").stream().map(ClusterStatus::member).toList());
+                fields.get("level"),
+                fields.getOrDefault("oldestVersion", ""),
+                page.list("members").stream().map(ClusterStatus::member).toList(),
+                page.list("certificates").stream()
+                        .filter(each -> Boolean.parseBoolean(each.get("expired")))
+                        .map(each -> new Certificate(
+                                each.getOrDefault("id", ""),
+                                each.getOrDefault("port", ""),
+                                each.getOrDefault("expires", "")))
+                        .toList());
     }
 
     private static Member member(Map<String, String> fields) {
@@ -56,6 +79,7 @@ record ClusterStatus(
                 Long.parseLong(fields.getOrDefault("appliedIndex", "0")),
                 Long.parseLong(fields.getOrDefault("lag", "0")),
                 fields.getOrDefault("trouble", ""),
-                fields.getOrDefault("version", ""));
+                fields.getOrDefault("version", ""),
+                fields.getOrDefault("maxLevel", ""));
     }
 }

@@ -17,10 +17,10 @@ import picocli.CommandLine.Mixin;
 @Command(
         name = "status",
         description = {
-            "Shows the leader of the cluster, and the role, lag and version of each node.",
+            "Shows the leader and the level of the cluster, and the role, lag and version of each node.",
             "The information comes from the first server of --url that answers. -o json prints the answer"
                     + " of /v1/cluster.",
-            "Exit code 1: there is no leader, or a node is not reachable or not a member yet."
+            "Exit code 1: there is no leader, a node is not reachable or not a member yet, or a certificate has expired."
         })
 public final class ClusterStatusCommand implements Callable<Integer> {
 
@@ -50,7 +50,7 @@ public final class ClusterStatusCommand implements Callable<Integer> {
         } else {
             console.println(page.strip());
         }
-        return status.isWhole() ? ExitCode.OK : ExitCode.FAILED;
+        return status.isWhole() && status.expired().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
     }
 
     private void print(ClusterStatus status, String scheme) throws IOException {
@@ -67,13 +67,25 @@ public final class ClusterStatusCommand implements Callable<Integer> {
                     : "NOT REACHABLE" + (member.trouble().isEmpty() ? "" : ": " + member.trouble());
             console.println(String.format(
                     Locale.ROOT,
-                    "  %-12s %-28s applied %,d, %,d behind; %s%s",
+                    "  %-12s %-28s applied %,d, %,d behind; %s%s%s",
                     member.id(),
                     member.http().isEmpty() ? "-" : scheme + "://" + member.http(),
                     member.appliedIndex(),
                     member.lag(),
                     state,
-                    member.version().isEmpty() ? "" : "; varve " + member.version()));
+                    member.version().isEmpty() ? "" : "; varve " + member.version(),
+                    member.maxLevel().isEmpty() ? "" : "; --max-level " + member.maxLevel()));
+        }
+        if (status.level() != null) {
+            console.println("  level " + status.level() + ": the oldest version that can "
+                    + (status.cluster() == null ? "open the data" : "join") + " is " + status.oldestVersion());
+        }
+        for (ClusterStatus.Certificate certificate : status.expired()) {
+            console.println("  the certificate of " + certificate.id()
+                    + (certificate.port().equals("raft")
+                            ? " for other nodes (--raft-tls-cert)"
+                            : " for clients (--tls-cert)")
+                    + " EXPIRED on " + certificate.expires());
         }
         if (status.leader() == null) {
             console.println("  there is no leader");

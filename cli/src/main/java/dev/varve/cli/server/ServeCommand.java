@@ -166,6 +166,14 @@ public final class ServeCommand implements Callable<Integer> {
     private boolean forceNewCluster;
 
     @Option(
+            names = "--max-level",
+            paramLabel = "N",
+            description =
+                    "Refuse requests that would raise the level of the data above N, so that you can go back to an"
+                            + " older version after an upgrade. 'varve cluster status' shows the level. Default: no limit.")
+    private int maxLevel = Integer.MAX_VALUE;
+
+    @Option(
             names = "--memory",
             paramLabel = "SIZE",
             converter = Sizes.class,
@@ -387,6 +395,7 @@ public final class ServeCommand implements Callable<Integer> {
                             "--max-connections", maxConnections, 1, CONNECTIONS_MAX, Object::toString))
                     .tls(certificate.files())
                     .insecure(insecure)
+                    .maxLevel(maxLevel)
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));

@@ -19,8 +19,10 @@ import tools.jackson.core.ObjectReadContext;
  * @param rights what the user may do, in the order of the server
  * @param secrets the secrets without their text
  * @param clients of {@code anonymous}: the clients that sent the latest requests without a secret
+ * @param usage how complete the times of the last uses are
  */
-record UserPage(String name, boolean disabled, Set<Right> rights, List<Secret> secrets, List<Client> clients) {
+record UserPage(
+        String name, boolean disabled, Set<Right> rights, List<Secret> secrets, List<Client> clients, Usage usage) {
 
     /**
      * A right.
@@ -40,20 +42,28 @@ record UserPage(String name, boolean disabled, Set<Right> rights, List<Secret> s
         }
     }
 
-    /** A secret: its id, and when it was created and expires. */
-    record Secret(String id, String created, String expires) {}
+    /** A secret: its id, and when it was created, expires and was last used. A missing time is empty. */
+    record Secret(String id, String created, String expires, String lastUsed) {}
+
+    /**
+     * How complete the times of the last uses are.
+     *
+     * @param since from when on the nodes know of every use; empty if the server does not say
+     * @param silent the nodes whose uses are missing
+     */
+    record Usage(String since, List<String> silent) {}
 
     /** A client: its address, and when it sent its last request. */
     record Client(String address, String time) {}
 
     /** Returns this user with other rights. */
     UserPage with(Set<Right> others) {
-        return new UserPage(name, disabled, others, secrets, clients);
+        return new UserPage(name, disabled, others, secrets, clients, usage);
     }
 
     /** Returns this user, switched off or on. */
     UserPage with(boolean off) {
-        return new UserPage(name, off, rights, secrets, clients);
+        return new UserPage(name, off, rights, secrets, clients, usage);
     }
 
     static UserPage parse(String json) {
@@ -89,6 +99,8 @@ record UserPage(String name, boolean disabled, Set<Right> rights, List<Secret> s
         Set<Right> rights = new LinkedHashSet<>();
         List<Secret> secrets = new ArrayList<>();
         List<Client> clients = new ArrayList<>();
+        String since = "";
+        List<String> silent = new ArrayList<>();
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             String field = parser.currentName();
             JsonToken value = parser.nextToken();
@@ -106,7 +118,8 @@ record UserPage(String name, boolean disabled, Set<Right> rights, List<Secret> s
                         secrets.add(new Secret(
                                 secret.getOrDefault("id", ""),
                                 secret.getOrDefault("created", ""),
-                                secret.getOrDefault("expires", "")));
+                                secret.getOrDefault("expires", ""),
+                                secret.getOrDefault("lastUsed", "")));
                     }
                 }
                 case "requests" -> {
@@ -115,10 +128,16 @@ record UserPage(String name, boolean disabled, Set<Right> rights, List<Secret> s
                         clients.add(new Client(client.getOrDefault("address", ""), client.getOrDefault("time", "")));
                     }
                 }
+                case "usesKnownSince" -> since = parser.getString();
+                case "silentNodes" -> {
+                    while (parser.nextToken() == JsonToken.VALUE_STRING) {
+                        silent.add(parser.getString());
+                    }
+                }
                 default -> parser.skipChildren();
             }
         }
-        return new UserPage(name, disabled, rights, secrets, clients);
+        return new UserPage(name, disabled, rights, secrets, clients, new Usage(since, silent));
     }
 
     private static Right right(JsonParser parser) {

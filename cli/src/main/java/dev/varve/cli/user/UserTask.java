@@ -143,7 +143,9 @@ abstract sealed class UserTask implements Callable<Integer> {
     }
 
     /** Lists users. */
-    @Command(name = "list", description = "Lists all users with their rights.")
+    @Command(
+            name = "list",
+            description = "Lists all users with their rights, and with the earliest expiry of their secrets.")
     static final class List extends UserTask {
 
         List(Console console) {
@@ -154,7 +156,13 @@ abstract sealed class UserTask implements Callable<Integer> {
         void act() throws IOException {
             for (UserPage user : run(client ->
                     UserPage.parseAll(client.document("GET", USERS, null, null).text()))) {
-                console.println(String.format(Locale.ROOT, "%-16s %s", user.name(), user.words()));
+                String expiry = user.secrets().stream()
+                        .map(UserPage.Secret::expires)
+                        .filter(time -> !time.isEmpty())
+                        .min(String::compareTo)
+                        .map(time -> "; a secret expires " + time)
+                        .orElse("");
+                console.println(String.format(Locale.ROOT, "%-16s %s%s", user.name(), user.words(), expiry));
             }
         }
     }
@@ -163,7 +171,7 @@ abstract sealed class UserTask implements Callable<Integer> {
     @Command(
             name = "show",
             description = {
-                "Shows the rights of a user, and the id and age of each secret.",
+                "Shows the rights of a user, and for each secret its id, its age, and its last use on any node.",
                 "For 'anonymous' also the addresses from which this server got the latest requests without a secret."
             })
     static final class Show extends OfOne {
@@ -179,11 +187,28 @@ abstract sealed class UserTask implements Callable<Integer> {
             console.println(name + ": " + user.words());
             for (UserPage.Secret secret : user.secrets()) {
                 console.println("  secret " + secret.id() + ", created " + secret.created()
-                        + (secret.expires().isEmpty() ? "" : ", expires " + secret.expires()));
+                        + (secret.expires().isEmpty() ? "" : ", expires " + secret.expires())
+                        + lastUse(secret, user.usage()));
+            }
+            if (!user.usage().silent().isEmpty()) {
+                console.println("  uses on " + String.join(", ", user.usage().silent())
+                        + " are unknown: no answer, or an older version");
             }
             for (UserPage.Client client : user.clients()) {
                 console.println("  request from " + client.address() + ", " + client.time());
             }
+        }
+
+        private static String lastUse(UserPage.Secret secret, UserPage.Usage usage) {
+            if (!secret.lastUsed().isEmpty()) {
+                return ", last used " + secret.lastUsed();
+            }
+            if (usage.since().isEmpty()) {
+                return "";
+            }
+            return secret.created().compareTo(usage.since()) > 0
+                    ? ", no use known"
+                    : ", no use known since " + usage.since();
         }
     }
 

@@ -55,6 +55,26 @@ class ClusterCommandTest {
     }
 
     @Test
+    void theStatusNamesTheLevelAndWhoLimitsIt() {
+        server.clusterPage = WHOLE.replace("\"members\":", "\"level\":0,\"oldestVersion\":\"0.1.0\",\"members\":")
+                .replace("\"lag\":12", "\"lag\":12,\"maxLevel\":0");
+        assertThat(run("status")).isZero();
+        assertThat(shell.out())
+                .contains("follower; --max-level 0\n", "level 0: the oldest version that can join is 0.1.0");
+    }
+
+    @Test
+    void theStatusFailsWhereACertificateHasExpired() {
+        server.clusterPage = WHOLE.replace("\"members\":", """
+            "certificates":[{"id":"n1","port":"http","expires":"2031-01-01T00:00:00Z","expired":false},
+             {"id":"n2","port":"raft","expires":"2020-01-01T00:00:00Z","expired":true}],"members":""");
+        assertThat(run("status")).isEqualTo(1);
+        assertThat(shell.out())
+                .contains("the certificate of n2 for other nodes (--raft-tls-cert) EXPIRED on 2020-01-01T00:00:00Z")
+                .doesNotContain("2031");
+    }
+
+    @Test
     void aLearnerIsAMemberAsWell() {
         server.clusterPage = WHOLE.replaceFirst(
                 "\"role\":\"follower\",\"voter\":true", "\"role\":\"follower\",\"voter\":false,\"learner\":true");

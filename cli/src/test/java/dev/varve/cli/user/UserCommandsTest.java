@@ -162,6 +162,21 @@ class UserCommandsTest {
     }
 
     @Test
+    void showSaysWhenEachSecretWasLastUsed() {
+        users.put("app", """
+            {"name":"app","secrets":[{"id":"a","created":"2030-01","lastUsed":"2030-05"},{"id":"b","created":"2030-01"},
+             {"id":"c","created":"2030-04","expires":"2030-09"}],"usesKnownSince":"2030-03","silentNodes":["n3"]}""");
+        assertThat(varve("user", "show", "app")).isEqualTo("""
+            app: no rights
+              secret a, created 2030-01, last used 2030-05
+              secret b, created 2030-01, no use known since 2030-03
+              secret c, created 2030-04, expires 2030-09, no use known
+              uses on n3 are unknown: no answer, or an older version
+            """);
+        assertThat(varve("user", "list")).contains("no rights; a secret expires 2030-09");
+    }
+
+    @Test
     void theSecretOfTheServerIsSentOnlyToItAndOnlyIfItIsNeeded() throws IOException {
         Path file = directory.resolve("admin-secret");
         Files.writeString(file, url() + "\n" + ADMIN + "\n");

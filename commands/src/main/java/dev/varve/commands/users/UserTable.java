@@ -102,6 +102,11 @@ public final class UserTable {
         return user.disabled() || secret == null || secret.isExpired(nowMicros) ? null : user;
     }
 
+    /** Returns whether some user has a secret with this id. */
+    boolean hasSecret(long id) {
+        return Arrays.binarySearch(ids, id) >= 0;
+    }
+
     /** Returns the user to whom requests without a secret belong. */
     public User anonymous() {
         return users.getOrDefault(User.ANONYMOUS, User.OPEN);

@@ -31,6 +31,7 @@ public final class Users {
     private final StateMachine state;
     private final LongSupplier clusterMicros;
     private final Executor coldReads;
+    private final SecretUses uses;
     private volatile UserTable table = new UserTable(0, List.of());
 
     @GuardedBy("this")
@@ -47,6 +48,7 @@ public final class Users {
         this.state = state;
         this.clusterMicros = clusterMicros;
         this.coldReads = coldReads;
+        this.uses = new SecretUses(state.environment()::wallMicros, this::table);
         state.users().listen(this::refresh); // First, so that no change is missed.
         refresh();
     }
@@ -54,6 +56,11 @@ public final class Users {
     /** Returns all users, as far as this node has applied its log. */
     public UserTable table() {
         return table;
+    }
+
+    /** Returns when the secrets were last used. */
+    public SecretUses uses() {
+        return uses;
     }
 
     /** Like {@link UserTable#get(String, long, long)}, but finds the user of the admin secret, too. */

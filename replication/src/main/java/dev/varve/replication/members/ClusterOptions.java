@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param rebuild true to give up a store that is too damaged to be opened, and to join as a new, empty member
  * @param forceNewCluster true to start a new cluster with the data of this node as the only member, unless another
  *     member answers
+ * @param profile the limit of the level, and the certificates of all ports
  */
 public record ClusterOptions(
         String node,
@@ -37,7 +38,8 @@ public record ClusterOptions(
         long logRetentionBytes,
         long catchUpBytesPerSecond,
         boolean rebuild,
-        boolean forceNewCluster) {
+        boolean forceNewCluster,
+        NodeProfile profile) {
 
     /**
      * A DNS name that resolves to all nodes.
@@ -64,6 +66,34 @@ public record ClusterOptions(
         peers = Map.copyOf(peers);
     }
 
+    /** Creates the options of a node with the {@linkplain NodeProfile#DEFAULT default profile}. */
+    public ClusterOptions(
+            String node,
+            InetSocketAddress listen,
+            Map<String, InetSocketAddress> peers,
+            boolean bootstrap,
+            @Nullable DnsName dns,
+            NodeCredentials credentials,
+            int electionMillis,
+            long logRetentionBytes,
+            long catchUpBytesPerSecond,
+            boolean rebuild,
+            boolean forceNewCluster) {
+        this(
+                node,
+                listen,
+                peers,
+                bootstrap,
+                dns,
+                credentials,
+                electionMillis,
+                logRetentionBytes,
+                catchUpBytesPerSecond,
+                rebuild,
+                forceNewCluster,
+                NodeProfile.DEFAULT);
+    }
+
     /** Returns these options for a node that never founds a cluster. */
     public ClusterOptions joining() {
         return new ClusterOptions(
@@ -77,7 +107,8 @@ public record ClusterOptions(
                 logRetentionBytes,
                 catchUpBytesPerSecond,
                 rebuild,
-                false);
+                false,
+                profile);
     }
 
     /** Creates the search for nodes by their DNS name; null if there is no such name. */

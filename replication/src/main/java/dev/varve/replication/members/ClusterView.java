@@ -1,5 +1,7 @@
 package dev.varve.replication.members;
 
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param node the name of the observer
  * @param leader the name of the leader, if known
  * @param term the newest term that the observer knows; 0 for a standalone store
+ * @param level the {@link dev.varve.storage.format.ClusterLevel}, as far as the observer has applied its log
  * @param members all nodes, by name
  * @param catchUp the observer's part in transfers of checkpoints
  */
@@ -19,6 +22,7 @@ public record ClusterView(
         String node,
         @Nullable String leader,
         long term,
+        int level,
         List<MemberView> members,
         CatchUp catchUp) {
 
@@ -57,6 +61,8 @@ public record ClusterView(
      * @param lag the number of committed entries that it has not applied, as far as the observer knows
      * @param trouble why it is unreachable, or what keeps it from taking its full part; or empty
      * @param build the version of Varve that it runs; empty if it does not report one, like the first version
+     * @param maxLevel the level to which its operator limits the cluster; null if there is no such limit
+     * @param certificates its certificates, as it last reported them
      */
     public record MemberView(
             String name,
@@ -69,5 +75,23 @@ public record ClusterView(
             long appliedIndex,
             long lag,
             String trouble,
-            String build) {}
+            String build,
+            @Nullable Integer maxLevel,
+            List<CertificateView> certificates) {}
+
+    /**
+     * A certificate of a node; see {@link NodeProfile.Certificate}.
+     *
+     * @param expired true if it has expired by the clock of the observer
+     */
+    public record CertificateView(String port, Instant expires, boolean expired) {
+
+        /** Compares certificates with the wall clock of the observer. */
+        public static List<CertificateView> of(List<NodeProfile.Certificate> certificates, long nowMicros) {
+            Instant now = Instant.EPOCH.plus(nowMicros, ChronoUnit.MICROS);
+            return certificates.stream()
+                    .map(each -> new CertificateView(each.port(), each.expires(), now.isAfter(each.expires())))
+                    .toList();
+        }
+    }
 }

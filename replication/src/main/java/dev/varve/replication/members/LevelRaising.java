@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -24,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Raises the {@link ClusterLevel} when a request needs formats that the cluster may not write yet. The leader asks all
  * members, including learners, which levels they can read. It writes the new level to a row only if all of them can
- * read it. Meanwhile no node can join. From then on the row decides, and no member is asked again. Thread-safe.
+ * read it, and no operator forbids it. Meanwhile no node can join. From then on the row decides, and no member is asked
+ * again. Thread-safe.
  */
 public final class LevelRaising {
 
@@ -48,7 +50,7 @@ public final class LevelRaising {
 
     /**
      * @param level the level of the cluster, as far as this node has applied its log
-     * @param highest the highest level that this node can read
+     * @param highest the highest level that this node can read and allows
      * @param leader returns the name of the leader, or null if it is unknown
      */
     public LevelRaising(
@@ -72,6 +74,8 @@ public final class LevelRaising {
         String leads = leader.get();
         if (wanted <= level.getAsInt()) {
             callback.accept(null);
+        } else if (wanted > highest && wanted <= ClusterLevel.HIGHEST) {
+            callback.accept(forbidden(wanted, "node '" + transport.identity().node() + "'", highest));
         } else if (leads == null) {
             callback.accept(new StoreException(Kind.NO_LEADER, "no leader is known; nothing was written"));
         } else if (leads.equals(transport.identity().node())) {
@@ -122,6 +126,18 @@ public final class LevelRaising {
                         + " cannot read it, or did not answer; nothing was written. Upgrade all nodes first");
     }
 
+    /**
+     * Returns the error for a level that the operator of a node forbids. Its kind tells clients that another attempt is
+     * of no use.
+     */
+    public static StoreException forbidden(int wanted, String node, int maxLevel) {
+        return new StoreException(
+                Kind.INVALID_ARGUMENT,
+                "the request needs level " + wanted + ", but " + node + " runs with --max-level " + maxLevel
+                        + "; nothing was written. Restart it without the option when you no longer need a way back to version "
+                        + ClusterLevel.oldestVersion(maxLevel));
+    }
+
     /** Returns why the leader refuses a node that cannot read the level of the cluster. */
     static String tooOld(String node, int reads, int has) {
         return "node '" + node + "' needs a newer Varve: it can read clusters up to level " + reads
@@ -142,10 +158,11 @@ public final class LevelRaising {
         Set<String> members = new TreeSet<>(joining.members().voters());
         members.addAll(joining.members().learners());
         Set<String> unable = new ConcurrentSkipListSet<>();
+        AtomicReference<@Nullable StoreException> forbidden = new AtomicReference<>();
         AtomicInteger open = new AtomicInteger(1 + members.size());
         Runnable answered = () -> {
             if (open.decrementAndGet() == 0) {
-                decide(wanted, unable, callback);
+                decide(wanted, unable, forbidden.get(), callback);
             }
         };
         for (String member : members) {
@@ -166,6 +183,8 @@ public final class LevelRaising {
                         PeerStatusTable.PeerStatus status = PeerStatusTable.PeerStatus.decode(answer);
                         if (status.member().equals(member) && status.level() >= wanted) {
                             unable.remove(node);
+                        } else if (status.limitsLevel() && status.level() < wanted) {
+                            forbidden.set(forbidden(wanted, "node '" + node + "'", status.level()));
                         }
                     } finally {
                         answered.run();
@@ -181,13 +200,19 @@ public final class LevelRaising {
         answered.run();
     }
 
-    private void decide(int wanted, Set<String> unable, Consumer<@Nullable StoreException> callback) {
+    private void decide(
+            int wanted,
+            Set<String> unable,
+            @Nullable StoreException forbidden,
+            Consumer<@Nullable StoreException> callback) {
         Consumer<@Nullable StoreException> done = failure -> {
             joining.resume();
             callback.accept(failure);
         };
         if (unable.isEmpty()) {
             row.write(wanted, done);
+        } else if (forbidden != null) {
+            done.accept(forbidden);
         } else {
             done.accept(refusal(wanted, "node '" + String.join("', '", unable) + "'"));
         }

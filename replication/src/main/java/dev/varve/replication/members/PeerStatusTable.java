@@ -9,6 +9,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Ticker;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -53,12 +54,14 @@ public final class PeerStatusTable {
      * @param full true if its disk is so full that it refuses puts
      * @param activity what else occupies the node, in words; empty if nothing
      * @param syncMicros the 99th percentile of the recent fsync times of its log; 0 if unknown
-     * @param level the highest {@link ClusterLevel} that it can read
+     * @param level the highest {@link ClusterLevel} that it can read and allows
      * @param logRoom how many more bytes of log its disk can take, or {@link #UNKNOWN}
      * @param lastIndex the last entry of its log, or {@link #UNKNOWN}
      * @param clockMicros its wall clock at the time of the report, in microseconds since 1970, or {@link #UNKNOWN}
      * @param build the version of Varve that it runs, see {@link ClusterView#BUILD}; empty if it does not report one
      * @param newestMessage the highest of our {@linkplain MessageIds message numbers} that it answers
+     * @param limitsLevel true if it could read a higher level, but its operator forbids that
+     * @param certificates the certificates of its ports
      */
     public record PeerStatus(
             String member,
@@ -74,7 +77,9 @@ public final class PeerStatusTable {
             long lastIndex,
             long clockMicros,
             String build,
-            int newestMessage) {
+            int newestMessage,
+            boolean limitsLevel,
+            List<NodeProfile.Certificate> certificates) {
 
         /** Stands for a number that a node does not know, or does not send because its version is older. */
         static final long UNKNOWN = -1;
@@ -104,7 +109,7 @@ public final class PeerStatusTable {
         }
 
         byte[] encode() {
-            return new BodyWriter(128)
+            BodyWriter out = new BodyWriter(192)
                     .text(member)
                     .text(http)
                     .text(role.name())
@@ -119,7 +124,11 @@ public final class PeerStatusTable {
                     .i64(clockMicros)
                     .text(build)
                     .i32(newestMessage)
-                    .bytes();
+                    .u8(limitsLevel ? 1 : 0)
+                    .u8(certificates.size());
+            certificates.forEach(
+                    each -> out.text(each.port()).i64(each.expires().getEpochSecond()));
+            return out.bytes();
         }
 
         static PeerStatus decode(byte[] body) {
@@ -140,7 +149,17 @@ public final class PeerStatusTable {
                     in.i64Or(UNKNOWN),
                     in.i64Or(UNKNOWN),
                     in.textOr(""),
-                    in.i32Or(MessageIds.NEWEST_UNREPORTED));
+                    in.i32Or(MessageIds.NEWEST_UNREPORTED),
+                    in.u8Or(0) != 0,
+                    certificates(in));
+        }
+
+        private static List<NodeProfile.Certificate> certificates(BodyReader in) {
+            List<NodeProfile.Certificate> certificates = new ArrayList<>();
+            for (int left = in.u8Or(0); left > 0; left--) {
+                certificates.add(new NodeProfile.Certificate(in.text(), Instant.ofEpochSecond(in.i64())));
+            }
+            return certificates;
         }
     }
 
@@ -440,17 +459,25 @@ public final class PeerStatusTable {
                     members.voters().contains(id),
                     members.learners().contains(id),
                     name.equals(leader),
-                    committed));
+                    committed,
+                    ownStatus.clockMicros()));
         }
         return views;
     }
 
     private ClusterView.MemberView view(
-            String name, @Nullable PeerStatus status, boolean voter, boolean learner, boolean leads, long committed) {
+            String name,
+            @Nullable PeerStatus status,
+            boolean voter,
+            boolean learner,
+            boolean leads,
+            long committed,
+            long nowMicros) {
         boolean reachable = isReachable(name);
         String trouble = reachable ? "" : transport.trouble(name);
         if (status == null) {
-            return new ClusterView.MemberView(name, null, false, false, false, "unknown", 0, 0, committed, trouble, "");
+            return new ClusterView.MemberView(
+                    name, null, false, false, false, "unknown", 0, 0, committed, trouble, "", null, List.of());
         }
         return new ClusterView.MemberView(
                 name,
@@ -463,7 +490,9 @@ public final class PeerStatusTable {
                 status.appliedIndex(),
                 Math.max(0, committed - status.appliedIndex()),
                 reachable ? status.trouble() : trouble,
-                status.build());
+                status.build(),
+                status.limitsLevel() ? status.level() : null,
+                ClusterView.CertificateView.of(status.certificates(), nowMicros));
     }
 
     /** Corrects a reported role, which may be half a second old, by the current leader. */

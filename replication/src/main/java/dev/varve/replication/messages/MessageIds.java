@@ -43,9 +43,11 @@ public final class MessageIds {
     public static final int RELEASE = 83;
     /** Asks a node for the key behind a cursor that it has given. */
     public static final int CURSOR = 84;
+    /** Asks a node when some secrets were last used there. */
+    public static final int SECRET_USES = 85;
 
     /** The highest of these numbers, which a node reports in its status. */
-    public static final int NEWEST = CURSOR;
+    public static final int NEWEST = SECRET_USES;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -17,6 +17,7 @@ import dev.varve.replication.members.Membership;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.ScanCursors;
+import dev.varve.replication.members.SecretQuestions;
 import dev.varve.replication.members.SyncLatency;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
@@ -127,8 +128,14 @@ final class ClusterMembers {
         CursorQuestions questions = new CursorQuestions(transport, joining::members, statuses, ticker);
         this.cursors = new ScanCursors(store.nodeId(), environment, questions);
         questions.answer(cursors);
+        new SecretQuestions(transport, this::others, statuses).share(users.uses());
         this.levels = new LevelRaising(
-                transport, joining, store.state()::clusterLevel, ClusterLevel.HIGHEST, this::leader, this::raise);
+                transport,
+                joining,
+                store.state()::clusterLevel,
+                options.profile().maxLevel(),
+                this::leader,
+                this::raise);
     }
 
     /** Starts to ask the other members, and to join them if this node is none. */
@@ -240,13 +247,13 @@ final class ClusterMembers {
 
     /**
      * Called when this node leads in a term. A node that has just founded its cluster raises the level to the highest
-     * one.
+     * one that it allows.
      *
      * @param then run when it may accept writes; not run if the term ends before
      */
     void leading(long term, Runnable then) {
         if (store.state().log().lastIndex() == 1) { // The entry that names the founder.
-            levels.require(ClusterLevel.HIGHEST, FOUNDING_MILLIS, failure -> time.begin(term, then));
+            levels.require(options.profile().maxLevel(), FOUNDING_MILLIS, failure -> time.begin(term, then));
         } else {
             time.begin(term, then);
         }
@@ -326,6 +333,7 @@ final class ClusterMembers {
                 options.node(),
                 seen,
                 replica.status().term(),
+                store.state().clusterLevel(),
                 statuses.view(joining.members(), seen, this::isRemoved),
                 catchUp);
     }
@@ -348,12 +356,14 @@ final class ClusterMembers {
                 store.needsSpace(),
                 progress == null ? "" : progress.toString(),
                 syncs.p99Micros(),
-                ClusterLevel.HIGHEST,
+                options.profile().maxLevel(),
                 store.logRoom(),
                 lastIndex,
                 environment.wallMicros(),
                 ClusterView.BUILD,
-                MessageIds.NEWEST);
+                MessageIds.NEWEST,
+                options.profile().limitsLevel(),
+                options.profile().certificates().get());
     }
 
     /** Stops asking the other members. */

@@ -9,6 +9,7 @@ import dev.varve.replication.group.Consistency;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.LevelRaising;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.members.ScanCursors;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.replication.users.LocalUsers;
@@ -19,6 +20,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -29,6 +31,8 @@ public final class StandaloneStore implements ServedStore {
 
     private final Store store;
     private final String node;
+    private final NodeProfile profile;
+    private final Environment environment;
     private final LocalSequencer sequencer;
     private final LocalUsers users;
     private final ScanCursors cursors;
@@ -41,12 +45,18 @@ public final class StandaloneStore implements ServedStore {
      * @param coldReads runs reads of the sequencer that may wait for the disk
      */
     public StandaloneStore(Store store, String node, Executor coldReads) {
+        this(store, node, NodeProfile.DEFAULT, coldReads);
+    }
+
+    /** @param profile the limit of the level, and the certificates of the ports */
+    public StandaloneStore(Store store, String node, NodeProfile profile, Executor coldReads) {
         this.store = store;
+        this.profile = profile;
+        this.environment = store.state().environment();
         this.node = node;
-        this.sequencer = new LocalSequencer(store, coldReads);
+        this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
         this.users = new LocalUsers(sequencer);
-        this.cursors = new ScanCursors(
-                node, store.state().environment(), (giver, cursor, deadline, callback) -> callback.accept(null));
+        this.cursors = new ScanCursors(node, environment, (giver, cursor, deadline, callback) -> callback.accept(null));
     }
 
     /** See {@link LocalSequencer#logTime}. */
@@ -66,7 +76,16 @@ public final class StandaloneStore implements ServedStore {
 
     @Override
     public void submit(Command command, Durability durability, long deadlineNanos, CommandCallback callback) {
-        sequencer.submit(command, durability, callback);
+        int level = command.level();
+        if (level > profile.maxLevel() && level > store.state().clusterLevel()) {
+            callback.failed(forbidden(level));
+        } else {
+            sequencer.submit(command, durability, callback);
+        }
+    }
+
+    private StoreException forbidden(int level) {
+        return LevelRaising.forbidden(level, "the server", profile.maxLevel());
     }
 
     @Override
@@ -97,6 +116,8 @@ public final class StandaloneStore implements ServedStore {
             callback.accept(null);
         } else if (level > ClusterLevel.HIGHEST) {
             callback.accept(LevelRaising.refusal(level, "this server"));
+        } else if (level > profile.maxLevel()) {
+            callback.accept(forbidden(level));
         } else {
             sequencer.raise(level, callback);
         }
@@ -186,8 +207,21 @@ public final class StandaloneStore implements ServedStore {
                 node,
                 node,
                 0,
+                store.state().clusterLevel(),
                 List.of(new ClusterView.MemberView(
-                        node, http, true, false, true, "leader", revision, revision, 0, "", ClusterView.BUILD)),
+                        node,
+                        http,
+                        true,
+                        false,
+                        true,
+                        "leader",
+                        revision,
+                        revision,
+                        0,
+                        "",
+                        ClusterView.BUILD,
+                        profile.limitsLevel() ? profile.maxLevel() : null,
+                        ClusterView.CertificateView.of(profile.certificates().get(), environment.wallMicros()))),
                 ClusterView.CatchUp.NONE);
     }
 

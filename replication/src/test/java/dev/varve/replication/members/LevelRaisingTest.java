@@ -8,6 +8,7 @@ import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import java.io.IOException;
 import java.util.List;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class LevelRaisingTest {
 
-    private static final int WANTED = 2;
+    private static final int WANTED = ClusterLevel.HIGHEST;
 
     private final Peers network = new Peers();
     private final AtomicInteger level = new AtomicInteger();
@@ -76,7 +77,9 @@ class LevelRaisingTest {
                 0,
                 PeerStatusTable.PeerStatus.UNKNOWN,
                 "",
-                MessageIds.NEWEST);
+                MessageIds.NEWEST,
+                false,
+                List.of());
         node.handle(MessageIds.STATUS, (from, body, reply) -> reply.answer(status.encode()));
     }
 

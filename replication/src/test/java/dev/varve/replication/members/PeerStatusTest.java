@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.replication.members.PeerStatusTable.PeerStatus;
 import dev.varve.replication.raft.MemberStatus;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class PeerStatusTest {
@@ -30,7 +32,9 @@ class PeerStatusTest {
             10,
             1L << 50,
             "0.2.0",
-            84);
+            84,
+            true,
+            List.of(new NodeProfile.Certificate("raft", Instant.ofEpochSecond(1L << 31))));
 
     @Test
     void aStatusArrivesAsItWasSent() {
@@ -59,7 +63,21 @@ class PeerStatusTest {
                         PeerStatus.UNKNOWN,
                         PeerStatus.UNKNOWN,
                         "",
-                        83));
+                        83,
+                        false,
+                        List.of()));
+    }
+
+    @Test
+    void version020SendsNoLimitAndNoCertificates() {
+        byte[] whole = STATUS.encode();
+        int added = 1 + 1 + 2 + "raft".length() + Long.BYTES;
+
+        PeerStatus status = PeerStatus.decode(Arrays.copyOf(whole, whole.length - added));
+
+        assertThat(status.newestMessage()).isEqualTo(84);
+        assertThat(status.limitsLevel()).isFalse();
+        assertThat(status.certificates()).isEmpty();
     }
 
     @Test

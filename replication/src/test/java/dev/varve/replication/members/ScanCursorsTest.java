@@ -68,7 +68,22 @@ class ScanCursorsTest {
         ScanCursors given = new ScanCursors("b:1", Environment.system(), NOBODY);
         RaftConfiguration members = new RaftConfiguration(List.of("a:1"), List.of(), List.of("b:1"), List.of());
         PeerStatusTable.PeerStatus status = new PeerStatusTable.PeerStatus(
-                "b:1", "", MemberStatus.Role.FOLLOWER, 0, 0, false, "", 0, 0, 0, 0, 0, "", newestMessage);
+                "b:1",
+                "",
+                MemberStatus.Role.FOLLOWER,
+                0,
+                0,
+                false,
+                "",
+                0,
+                0,
+                0,
+                0,
+                0,
+                "",
+                newestMessage,
+                false,
+                List.of());
         try (Peers network = new Peers()) {
             RaftTransport a = network.start("a");
             RaftTransport b = network.start("b");

@@ -18,12 +18,24 @@ final class ClusterPage {
         text(json, status.node());
         json.append(",\"leader\":");
         text(json, status.leader());
-        json.append(",\"term\":").append(status.term()).append(",\"members\":[");
+        json.append(",\"term\":").append(status.term());
+        json.append(",\"level\":").append(status.level()).append(",\"oldestVersion\":");
+        text(json, status.oldestVersion());
+        json.append(",\"members\":[");
         String separator = "";
         for (ClusterStatus.Member member : status.members()) {
             json.append(separator);
             member(json, member);
             separator = ",";
+        }
+        json.append("],\"certificates\":[");
+        separator = "";
+        for (ClusterStatus.Member member : status.members()) {
+            for (ClusterStatus.Certificate certificate : member.certificates()) {
+                json.append(separator);
+                certificate(json, member.name(), certificate);
+                separator = ",";
+            }
         }
         return json.append("]}\n").toString().getBytes(StandardCharsets.UTF_8);
     }
@@ -45,7 +57,17 @@ final class ClusterPage {
         text(json, member.trouble());
         json.append(",\"version\":");
         text(json, member.version());
-        json.append('}');
+        json.append(",\"maxLevel\":").append(member.maxLevel()).append('}');
+    }
+
+    private static void certificate(StringBuilder json, String node, ClusterStatus.Certificate certificate) {
+        json.append("{\"id\":");
+        text(json, node);
+        json.append(",\"port\":");
+        text(json, certificate.port());
+        json.append(",\"expires\":");
+        text(json, certificate.expires().toString());
+        json.append(",\"expired\":").append(certificate.expired()).append('}');
     }
 
     private static void text(StringBuilder json, @Nullable String text) {

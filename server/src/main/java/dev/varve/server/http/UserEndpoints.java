@@ -3,9 +3,11 @@ package dev.varve.server.http;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.UserJson;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.net.Refusals;
 import dev.varve.service.Permission;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.admin.SecretUsage;
 import dev.varve.service.admin.UserAdmin.Expected;
 import dev.varve.service.admin.UserStatus;
 import java.time.Duration;
@@ -43,18 +45,31 @@ final class UserEndpoints {
         String name = parameters.variable(0);
         return (connection, request, body) -> {
             UserStatus user = connection.server().users().user(request.caller(), name);
-            if (!ConditionalRead.answered(connection, request, user.revision(), -1)) {
-                show(connection, request, user);
+            if (ConditionalRead.answered(connection, request, user.revision(), -1)) {
+                return;
             }
+            if (user.secrets().isEmpty()) {
+                show(connection, request, user, null);
+                return;
+            }
+            Executor suspended = connection.suspend(Refusals.deadlineExceeded());
+            connection
+                    .server()
+                    .users()
+                    .usage(
+                            request.caller(),
+                            user,
+                            usage -> suspended.execute(() -> show(connection, request, user, usage)));
         };
     }
 
-    private static void show(HttpConnection connection, Request request, UserStatus user) {
+    private static void show(HttpConnection connection, Request request, UserStatus user, @Nullable SecretUsage usage) {
         connection.document(
                 request,
                 user.revision(),
                 UserPage.of(
                         user,
+                        usage,
                         user.isAnonymous()
                                 ? connection.loop().network().anonymousClients().latest()
                                 : null));
@@ -95,7 +110,7 @@ final class UserEndpoints {
                                         changed.set(now);
                                         callback.accept(failure);
                                     }),
-                    () -> show(connection, request, Objects.requireNonNull(changed.get())));
+                    () -> show(connection, request, Objects.requireNonNull(changed.get()), null));
         };
     }
 

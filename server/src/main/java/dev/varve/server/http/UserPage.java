@@ -2,8 +2,11 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.JsonText;
 import dev.varve.server.net.AnonymousClients;
+import dev.varve.service.admin.SecretUsage;
 import dev.varve.service.admin.UserStatus;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Users as JSON. */
@@ -16,17 +19,30 @@ final class UserPage {
         String separator = "";
         for (UserStatus user : users) {
             json.append(separator);
-            user(json, user);
+            user(json, user, Map.of());
             json.append('}');
             separator = ",";
         }
         return AnswerWriter.utf8(json.append("]}\n").toString());
     }
 
-    /** @param clients those that send no secret, if the page is about {@code anonymous}; otherwise null */
-    static byte[] of(UserStatus user, @Nullable List<AnonymousClients.Seen> clients) {
+    /**
+     * @param usage when the secrets were last used; null if the nodes were not asked
+     * @param clients those that send no secret, if the page is about {@code anonymous}; otherwise null
+     */
+    static byte[] of(UserStatus user, @Nullable SecretUsage usage, @Nullable List<AnonymousClients.Seen> clients) {
         StringBuilder json = new StringBuilder(256);
-        user(json, user);
+        user(json, user, usage == null ? Map.of() : usage.lastUsed());
+        if (usage != null) {
+            json.append(",\"usesKnownSince\":\"").append(usage.since()).append("\",\"silentNodes\":[");
+            String separator = "";
+            for (String node : usage.silent()) {
+                json.append(separator);
+                JsonText.quote(json, node);
+                separator = ",";
+            }
+            json.append(']');
+        }
         if (clients != null) {
             json.append(",\"requests\":[");
             String separator = "";
@@ -56,7 +72,7 @@ final class UserPage {
     }
 
     /** Without the end of the object. */
-    private static void user(StringBuilder json, UserStatus user) {
+    private static void user(StringBuilder json, UserStatus user, Map<String, Instant> lastUsed) {
         json.append("{\"name\":");
         JsonText.quote(json, user.name());
         json.append(",\"disabled\":").append(user.disabled());
@@ -68,6 +84,11 @@ final class UserPage {
             json.append("\",\"created\":\"").append(secret.created()).append('"');
             if (secret.expires() != null) {
                 json.append(",\"expires\":\"").append(secret.expires()).append('"');
+            }
+            if (lastUsed.containsKey(secret.id())) {
+                json.append(",\"lastUsed\":\"")
+                        .append(lastUsed.get(secret.id()))
+                        .append('"');
             }
             json.append('}');
             separator = ",";

@@ -65,6 +65,7 @@ public final class MetricsPage {
         metrics.addAll(StoreMetrics.collect(served.store()));
         metrics.addAll(ClusterMetrics.collect(served.view(), served.lastCompared()));
         metrics.addAll(SequencerMetrics.collect(served.sequencerStats()));
+        metrics.addAll(SecretMetrics.collect(served.users().known()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(
                 "varve_build_info",

@@ -1,6 +1,8 @@
 package dev.varve.service.admin;
 
 import dev.varve.replication.members.ClusterView;
+import dev.varve.storage.format.ClusterLevel;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,14 +13,28 @@ import org.jspecify.annotations.Nullable;
  * @param node the name of the node that answers
  * @param leader the name of the leader; null if the node knows none
  * @param term the newest term that the node knows; 0 for a single server
+ * @param level the level of the cluster, which says which formats its nodes may write
  * @param members all nodes, by name
  */
 public record ClusterStatus(
-        @Nullable String cluster, String node, @Nullable String leader, long term, List<Member> members) {
+        @Nullable String cluster, String node, @Nullable String leader, long term, int level, List<Member> members) {
 
     public ClusterStatus {
         members = List.copyOf(members);
     }
+
+    /** The oldest version of Varve that can join the cluster, or open its data. */
+    public String oldestVersion() {
+        return ClusterLevel.oldestVersion(level);
+    }
+
+    /**
+     * A certificate of a node.
+     *
+     * @param port {@code http} for the ports for clients, or {@code raft}
+     * @param expired true if it has expired by the clock of the node that answers
+     */
+    public record Certificate(String port, Instant expires, boolean expired) {}
 
     /**
      * One node of the cluster.
@@ -34,6 +50,8 @@ public record ClusterStatus(
      * @param lag how many committed entries it has not applied
      * @param trouble why it is not reachable, or what keeps it from its full part; null if there is nothing
      * @param version the version of Varve that it runs; null if it does not say
+     * @param maxLevel the level to which its operator limits the cluster; null if there is no such limit
+     * @param certificates its certificates, as it last reported them
      */
     public record Member(
             String name,
@@ -46,7 +64,9 @@ public record ClusterStatus(
             long appliedIndex,
             long lag,
             @Nullable String trouble,
-            @Nullable String version) {
+            @Nullable String version,
+            @Nullable Integer maxLevel,
+            List<Certificate> certificates) {
 
         static Member of(ClusterView.MemberView member) {
             return new Member(
@@ -60,7 +80,11 @@ public record ClusterStatus(
                     member.appliedIndex(),
                     member.lag(),
                     member.trouble().isEmpty() ? null : member.trouble(),
-                    member.build().isEmpty() ? null : member.build());
+                    member.build().isEmpty() ? null : member.build(),
+                    member.maxLevel(),
+                    member.certificates().stream()
+                            .map(each -> new Certificate(each.port(), each.expires(), each.expired()))
+                            .toList());
         }
     }
 
@@ -70,6 +94,7 @@ public record ClusterStatus(
                 view.node(),
                 view.leader(),
                 view.term(),
+                view.level(),
                 view.members().stream().map(Member::of).toList());
     }
 }

@@ -75,6 +75,14 @@ public final class UserAdmin {
         return UserStatus.of(user);
     }
 
+    /** Asks all nodes when the secrets of a user were last used. A node that does not answer is named in the result. */
+    public void usage(Caller caller, UserStatus user, Consumer<SecretUsage> callback) {
+        caller.require(Permission.ADMIN);
+        List<Long> ids =
+                user.secrets().stream().map(secret -> Secret.idOf(secret.id())).toList();
+        served.users().known().uses().everywhere(ids, report -> callback.accept(SecretUsage.of(report)));
+    }
+
     // ---- Changes ----
 
     /**

@@ -69,7 +69,7 @@ public record UserStatus(String name, boolean disabled, List<Grant> rights, List
                     secret.expiresMicros() == 0 ? null : instant(secret.expiresMicros()));
         }
 
-        private static Instant instant(long micros) {
+        static Instant instant(long micros) {
             return Instant.EPOCH.plus(micros, ChronoUnit.MICROS).truncatedTo(ChronoUnit.SECONDS);
         }
     }

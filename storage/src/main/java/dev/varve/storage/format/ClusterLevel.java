@@ -34,6 +34,15 @@ public final class ClusterLevel {
 
     private ClusterLevel() {}
 
+    /** The oldest version of Varve that can read a level. */
+    public static String oldestVersion(int level) {
+        return switch (level) {
+            case 0 -> "0.1.0";
+            case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
+            default -> throw new IllegalArgumentException("this version does not know level " + level);
+        };
+    }
+
     /** The frames of a client write that sets the level. */
     public static FrameEncoder row(int level) {
         return add(new FrameEncoder(Frames.HEADER_BYTES + 1 + Integer.BYTES), level);

@@ -1,0 +1,36 @@
+package dev.varve.replication.members;
+
+import dev.varve.storage.format.ClusterLevel;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * What the operator has given a node, and what the node therefore reports in its status.
+ *
+ * @param maxLevel the highest {@link ClusterLevel} to which this node lets its cluster rise. A level that this version
+ *     does not know counts as the highest one that it knows
+ * @param certificates returns the certificates in use, which change when they are renewed; called on any thread
+ */
+public record NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates) {
+
+    /** No limit of the level, and no certificate. */
+    public static final NodeProfile DEFAULT = new NodeProfile(ClusterLevel.HIGHEST, List::of);
+
+    /**
+     * A certificate in use.
+     *
+     * @param port {@code http} for the ports for clients, or {@code raft}
+     * @param expires when it expires, or one above it in its chain if that expires first
+     */
+    public record Certificate(String port, Instant expires) {}
+
+    public NodeProfile {
+        maxLevel = Math.min(maxLevel, ClusterLevel.HIGHEST);
+    }
+
+    /** Returns whether {@link #maxLevel} forbids a level that this version can read. */
+    public boolean limitsLevel() {
+        return maxLevel < ClusterLevel.HIGHEST;
+    }
+}

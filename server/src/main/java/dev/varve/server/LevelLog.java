@@ -1,0 +1,51 @@
+package dev.varve.server;
+
+import dev.varve.storage.format.ClusterLevel;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Logs the {@link ClusterLevel} at the start and whenever it rises, since that decides whether there is a way back. */
+final class LevelLog {
+
+    private static final Logger logger = LoggerFactory.getLogger(LevelLog.class);
+
+    private final int maxLevel;
+    private int logged = -1;
+
+    LevelLog(int maxLevel) {
+        this.maxLevel = maxLevel;
+    }
+
+    /** Logs the level if it is new. Must not be called concurrently. */
+    void look(int level) {
+        String line = line(level);
+        if (line != null && level > maxLevel) {
+            logger.warn("{}", line);
+        } else if (line != null) {
+            logger.info("{}", line);
+        }
+    }
+
+    /** Returns the line that is due, or null. */
+    @Nullable
+    String line(int level) {
+        if (level == logged) {
+            return null;
+        }
+        String line = (logged < 0 ? "The data have level " : "The level of the data has risen to ") + level
+                + ": the oldest version that can open them or join is " + ClusterLevel.oldestVersion(level);
+        logged = level;
+        if (level > maxLevel) {
+            return line + ". --max-level " + maxLevel + " cannot lower the level";
+        }
+        if (level == ClusterLevel.HIGHEST) {
+            return line;
+        }
+        return line
+                + (maxLevel < ClusterLevel.HIGHEST
+                        ? ". Requests that need more than --max-level " + maxLevel + " are refused"
+                        : ". The first use of a newer feature raises the level for good; --max-level " + level
+                                + " prevents that");
+    }
+}

@@ -1,0 +1,131 @@
+package dev.varve.server;
+
+import static dev.varve.server.RawClient.head;
+import static dev.varve.server.RawClient.put;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.RawClient.Answer;
+import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code --max-level} keeps the way back to an older version open, and the level is shown. */
+@Timeout(180)
+class MaxLevelTest {
+
+    private static final String EXPIRING = "PUT /v1/key?key=session&ttl=1h";
+
+    @TempDir
+    private Path directory = Path.of("");
+
+    private VarveServer start(int maxLevel) {
+        return VarveServer.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .maxLevel(maxLevel)
+                .build());
+    }
+
+    private static RedisSocket redis(VarveServer server) throws IOException {
+        return new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
+    }
+
+    private static Answer send(RawClient client, String line, String body) throws IOException {
+        return client.exchange(head(line, "Content-Length: " + body.length() + "\r\n") + body);
+    }
+
+    @Test
+    void aServerRefusesWhatNeedsAHigherLevel() throws IOException {
+        try (VarveServer server = start(0);
+                RawClient client = new RawClient(server.httpAddress());
+                RedisSocket redis = redis(server)) {
+            assertThat(client.exchange(put("a", "1")).status()).isEqualTo(200);
+            assertThat(redis.call("SET", "b", "2")).isEqualTo("+OK");
+            for (Answer refused : List.of(
+                    send(client, EXPIRING, "x"),
+                    send(client, "POST /v1/increment?key=a", ""),
+                    send(client, "PUT /v1/users/anonymous?force=true", "{\"rights\":[]}"))) {
+                assertThat(refused.status()).isEqualTo(400);
+                assertThat(refused.text()).contains("--max-level 0", "version 0.1.0");
+            }
+            assertThat(redis.call("APPEND", "a", "2"))
+                    .startsWith("-ERR the request needs level 3")
+                    .contains("--max-level 0");
+            assertThat(redis.call("GET", "a")).isEqualTo("$1 1");
+            assertThat(send(client, "GET /v1/cluster", "").text())
+                    .contains("\"level\":0,\"oldestVersion\":\"0.1.0\"", "\"maxLevel\":0");
+        }
+        try (VarveServer server = start(ClusterLevel.DEADLINES);
+                RawClient client = new RawClient(server.httpAddress());
+                RedisSocket redis = redis(server)) {
+            assertThat(send(client, EXPIRING, "x").status()).isEqualTo(204);
+            assertThat(redis.call("APPEND", "a", "2")).contains("--max-level 2");
+            assertThat(send(client, "GET /v1/cluster", "").text()).contains("\"level\":2,\"oldestVersion\":\"0.2.0\"");
+        }
+        try (VarveServer server = start(0);
+                RawClient client = new RawClient(server.httpAddress())) {
+            assertThat(send(client, EXPIRING, "y").status())
+                    .as("the data have this level already")
+                    .isEqualTo(204);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void oneNodeKeepsTheLevelOfItsCluster() throws IOException {
+        AtomicInteger maxLevel = new AtomicInteger();
+        try (HttpCluster cluster = new HttpCluster(directory, options -> options.maxLevel(maxLevel.get()))) {
+            cluster.startAll();
+            maxLevel.set(Integer.MAX_VALUE);
+            restart(cluster, "a");
+            restart(cluster, "b");
+            HttpCluster.until("b leads", () -> {
+                cluster.status("a", "POST /v1/cluster/transfer-leadership?to=b", null, "");
+                return cluster.leader("a").equals("b");
+            });
+
+            for (String node : HttpCluster.NODES) {
+                HttpCluster.until(node + " refuses", () -> cluster.status(node, EXPIRING, null, "x") == 400);
+                assertThat(cluster.call(node, EXPIRING, null, "x").text()).contains("node 'c' runs with --max-level 0");
+                assertThat(cluster.status(node, "PUT /v1/key?key=plain", null, "x"))
+                        .isEqualTo(204);
+            }
+            assertThat(cluster.call("b", "GET /v1/cluster", null, "").text()).contains("\"level\":0,");
+
+            restart(cluster, "c");
+            HttpCluster.until("the level rises", () -> cluster.status("b", EXPIRING, null, "x") == 204);
+            assertThat(cluster.call("b", "GET /v1/cluster", null, "").text()).contains("\"level\":2,");
+        }
+    }
+
+    private static void restart(HttpCluster cluster, String node) {
+        cluster.stop(node);
+        cluster.start(node);
+        cluster.awaitReady(node);
+    }
+
+    @Test
+    void theLogNamesEachLevelOnce() {
+        LevelLog log = new LevelLog(ClusterLevel.HIGHEST);
+        assertThat(log.line(0)).contains("level 0", "0.1.0", "--max-level 0 prevents");
+        assertThat(log.line(0)).isNull();
+        assertThat(log.line(ClusterLevel.TRANSACTIONS)).contains("risen to 3", "0.2.0");
+        assertThat(new LevelLog(0).line(0)).contains("more than --max-level 0 are refused");
+        assertThat(new LevelLog(0).line(2)).contains("--max-level 0 cannot lower");
+    }
+
+    @Test
+    void everyLevelHasItsOldestVersion() {
+        for (int level = 0; level <= ClusterLevel.HIGHEST; level++) {
+            assertThat(ClusterLevel.oldestVersion(level)).matches("\\d+\\.\\d+\\.\\d+");
+        }
+    }
+}
