@@ -12,24 +12,17 @@ import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.node.RestartingNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
-import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
-import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.RandomAccessFile;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -39,24 +32,21 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.zip.CRC32C;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Stores that the first released version wrote, and whose processes were killed under load: every later version has all
- * that was acknowledged. {@code write-stores}, beside the archives, made them and the lists of what must be in them.
+ * Stores that version 0.1.0 wrote, and whose processes were killed under load: every later version has all
+ * that was acknowledged. {@code released/write-stores} made them and the lists of what must be in them.
  */
 @Timeout(300)
 class ReleasedStoresTest {
 
     private static final List<String> NODES = List.of("n1", "n2", "n3");
-    private static final byte[] NEW = "written by the present version".getBytes(UTF_8);
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(Program.PATIENCE_SECONDS);
 
     @TempDir
@@ -71,18 +61,19 @@ class ReleasedStoresTest {
 
     @Test
     void theStoreOfASingleServerIsWhole() throws Exception {
-        Map<String, List<String>> lists = unpack("server");
+        ReleasedArchive archive = ReleasedArchive.unpack("0.1.0/server", directory);
         for (boolean again : new boolean[] {false, true}) {
             Store store = Store.open(directory.resolve("server"), StoreOptions.defaults());
             try (ServedStore served = new StandaloneStore(store, "server", threads)) {
-                check(served, lists, again);
+                check(served, archive, again);
             }
         }
     }
 
     @Test
+    @Tag("proof")
     void theStoresOfAClusterAreWhole() throws Exception {
-        Map<String, List<String>> lists = unpack("cluster");
+        ReleasedArchive archive = ReleasedArchive.unpack("0.1.0/cluster", directory);
         Map<String, InetSocketAddress> addresses = new TreeMap<>();
         for (String node : NODES) {
             addresses.put(node, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
@@ -94,7 +85,7 @@ class ReleasedStoresTest {
             }
             try {
                 for (Future<RestartingNode> node : nodes.values()) {
-                    check(node.get(), lists, again);
+                    check(node.get(), archive, again);
                 }
             } finally {
                 for (Future<RestartingNode> node : nodes.values()) {
@@ -129,29 +120,18 @@ class ReleasedStoresTest {
      * Compares all that is there with the lists, repeats the requests, which must not take effect again, and writes
      * something new.
      */
-    private static void check(ServedStore served, Map<String, List<String>> lists, boolean again) throws Exception {
+    private static void check(ServedStore served, ReleasedArchive archive, boolean again) throws Exception {
         CompletableFuture<@Nullable StoreException> current = new CompletableFuture<>();
         served.awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime() + PATIENCE_NANOS, current::complete);
         assertThat(current.get()).isNull();
-        for (String line : Objects.requireNonNull(lists.get("requests"))) {
-            String[] fields = line.split(" ", -1);
+        for (String[] fields : archive.list("requests", " ")) {
             Command put = Command.put(fields[1].getBytes(UTF_8), fields[2].getBytes(UTF_8));
             assertThat(submit(served, put.named(RequestId.ofClient(fields[0].getBytes(UTF_8), put))))
                     .as("revision of %s", fields[0])
                     .isEqualTo(Long.parseLong(fields[3]));
         }
-        Map<String, String> found = contents(served.store());
-        String written = found.remove(HexFormat.of().formatHex(NEW));
-        assertThat(written != null || !again)
-                .as("what was written the last time is there")
-                .isTrue();
-        for (String line : Objects.requireNonNull(lists.get("keys"))) {
-            List<String> fields = Arrays.asList(line.split(" "));
-            String value = found.remove(fields.getFirst());
-            assertThat(fields.subList(1, fields.size())).as(fields.getFirst()).contains(value == null ? "none" : value);
-        }
-        assertThat(found).as("keys that nobody wrote").isEmpty();
-        submit(served, Command.put(NEW, NEW));
+        archive.checkContents(served.store(), again);
+        submit(served, Command.put(ReleasedArchive.NEW, ReleasedArchive.NEW));
     }
 
     private static long submit(ServedStore served, Command command) throws Exception {
@@ -173,43 +153,5 @@ class ReleasedStoresTest {
             }
         });
         return revision.get();
-    }
-
-    private static Map<String, String> contents(Store store) {
-        Map<String, String> contents = new TreeMap<>();
-        try (Cursor cursor = store.range(KeyRange.all())) {
-            while (cursor.next()) {
-                byte[] value = cursor.value();
-                CRC32C checksum = new CRC32C();
-                checksum.update(value);
-                contents.put(
-                        HexFormat.of().formatHex(cursor.key()),
-                        value.length + "-" + Long.toHexString(checksum.getValue()));
-            }
-        }
-        return contents;
-    }
-
-    /** Unpacks an archive into the directory, and returns the lines of its lists. */
-    private Map<String, List<String>> unpack(String name) throws IOException {
-        try (InputStream archive =
-                        Objects.requireNonNull(getClass().getResourceAsStream("/released/0.1.0/" + name + ".zip"));
-                ZipInputStream zip = new ZipInputStream(archive)) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Path file = directory.resolve(entry.getName());
-                Files.createDirectories(Objects.requireNonNull(file.getParent()));
-                Files.copy(zip, file);
-            }
-        }
-        for (String line : Files.readAllLines(directory.resolve("sizes"))) {
-            String[] fields = line.split(" ", -1);
-            try (RandomAccessFile file =
-                    new RandomAccessFile(directory.resolve(fields[0]).toFile(), "rw")) {
-                file.setLength(Long.parseLong(fields[1]));
-            }
-        }
-        return Map.of(
-                "keys", Files.readAllLines(directory.resolve("keys")),
-                "requests", Files.readAllLines(directory.resolve("requests")));
     }
 }

@@ -14,31 +14,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.zip.CRC32C;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipOutputStream;
 
 /**
- * Writes stores of a released version, which later versions must open: server.zip has that of a single server,
+ * Writes stores of version 0.1.0, which later versions must open: server.zip has that of a single server,
  * cluster.zip those of three nodes, all as processes that were killed under load left them. metrics.txt lists the
  * metrics of a node. A first part is written by the library, since only that removes ranges.
  *
- * <p>Each archive has three lists beside the stores:
- *
- * <pre>
- * keys      key in hexadecimal, then for each value that it may have its length and CRC32C, or "none"; more than one
- *           if a write was not answered before the kill
- * requests  Idempotency-Key, key, value, and the revision of the answer
- * sizes     path and size of each file; the archive leaves out zeroes at the end
- * </pre>
+ * <p>Besides the lists of {@link StoreArchive}, each archive has {@code requests}: Idempotency-Key, key, value, and the
+ * revision of the answer.
  */
-final class WriteStores {
+final class WriteStores010 {
 
     private static final int WRITERS = 4;
     private static final int WRITES = 250;
@@ -47,11 +35,11 @@ final class WriteStores {
     private final int port;
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private final Map<String, List<String>> keys = new ConcurrentHashMap<>();
-    private final Map<String, String> requests = new ConcurrentHashMap<>();
+    private final StoreArchive lists = new StoreArchive();
+    private final Map<String, List<String>> keys = lists.keys;
     private volatile boolean killed;
 
-    private WriteStores(String varve, int port) {
+    private WriteStores010(String varve, int port) {
         this.varve = varve;
         this.port = port;
     }
@@ -59,8 +47,8 @@ final class WriteStores {
     public static void main(String[] arguments) throws Exception {
         Path target = Files.createDirectories(Path.of(arguments[1]));
         int port = Integer.parseInt(arguments[2]);
-        new WriteStores(arguments[0], port).write(target.resolve("server.zip"), List.of("server"));
-        new WriteStores(arguments[0], port + 3).write(target.resolve("cluster.zip"), List.of("n1", "n2", "n3"));
+        new WriteStores010(arguments[0], port).write(target.resolve("server.zip"), List.of("server"));
+        new WriteStores010(arguments[0], port + 3).write(target.resolve("cluster.zip"), List.of("n1", "n2", "n3"));
     }
 
     private void write(Path archive, List<String> nodes) throws Exception {
@@ -99,8 +87,7 @@ final class WriteStores {
         for (Thread writer : writers) {
             writer.join();
         }
-        pack(archive, directory);
-        System.out.printf("%s: %,d keys, %,d bytes%n", archive, keys.size(), Files.size(archive));
+        lists.pack(archive, directory);
     }
 
     // ---------------------------------------------------------------------------------------------- by the library
@@ -109,7 +96,7 @@ final class WriteStores {
         StoreOptions options = StoreOptions.defaults().withSegmentBytes(1 << 20).withMemtableBytes(256 << 10);
         try (Store store = Store.open(directory, options)) {
             for (int i = 0; i < 300; i++) {
-                put(store, "embedded/%03d".formatted(i).getBytes(UTF_8), value(i, i % 10 == 0 ? 3000 : i));
+                put(store, "embedded/%03d".formatted(i).getBytes(UTF_8), StoreArchive.value(i, i % 10 == 0 ? 3000 : i));
             }
             byte[][] odd = {
                 {0},
@@ -122,23 +109,23 @@ final class WriteStores {
                 new byte[4096]
             };
             for (byte[] key : odd) {
-                put(store, key, value(key.length, key.length));
+                put(store, key, StoreArchive.value(key.length, key.length));
             }
             put(store, "empty".getBytes(UTF_8), new byte[0]);
-            put(store, "large".getBytes(UTF_8), value(7, 900_000));
+            put(store, "large".getBytes(UTF_8), StoreArchive.value(7, 900_000));
             store.flush();
             remove(store, 100, 200);
-            put(store, "embedded/150".getBytes(UTF_8), value(1, 10));
+            put(store, "embedded/150".getBytes(UTF_8), StoreArchive.value(1, 10));
             store.flush();
             remove(store, 20, 30);
             store.delete("embedded/000".getBytes(UTF_8));
-            keys.put(hex("embedded/000".getBytes(UTF_8)), List.of("none"));
+            keys.put(StoreArchive.hex("embedded/000".getBytes(UTF_8)), List.of("none"));
         }
     }
 
     private void put(Store store, byte[] key, byte[] value) {
         store.put(key, value);
-        keys.put(hex(key), List.of(text(value)));
+        keys.put(StoreArchive.hex(key), List.of(StoreArchive.text(value)));
     }
 
     private void remove(Store store, int from, int to) {
@@ -146,7 +133,7 @@ final class WriteStores {
                 "embedded/%03d".formatted(from).getBytes(UTF_8),
                 "embedded/%03d".formatted(to).getBytes(UTF_8)));
         for (int i = from; i < to; i++) {
-            keys.put(hex("embedded/%03d".formatted(i).getBytes(UTF_8)), List.of("none"));
+            keys.put(StoreArchive.hex("embedded/%03d".formatted(i).getBytes(UTF_8)), List.of("none"));
         }
     }
 
@@ -205,13 +192,13 @@ final class WriteStores {
         Random random = new Random(writer);
         for (int i = 0; i < WRITES; i++) {
             String key = "writer%d/%02d".formatted(writer, random.nextInt(60));
-            String id = hex(key.getBytes(UTF_8));
+            String id = StoreArchive.hex(key.getBytes(UTF_8));
             List<String> before = keys.getOrDefault(id, List.of("none"));
             boolean delete = random.nextInt(5) == 0 && !before.equals(List.of("none"));
             String value = new String(
-                    value(random.nextInt(), random.nextInt(20) == 0 ? 4000 : 1 + random.nextInt(300)), UTF_8);
+                    StoreArchive.value(random.nextInt(), random.nextInt(20) == 0 ? 4000 : 1 + random.nextInt(300)), UTF_8);
             String name = !delete && i % 5 == 0 ? "request-%d-%d".formatted(writer, i) : null;
-            List<String> after = List.of(delete ? "none" : text(value.getBytes(UTF_8)));
+            List<String> after = List.of(delete ? "none" : StoreArchive.text(value.getBytes(UTF_8)));
             List<String> either = new ArrayList<>(before);
             either.addAll(after);
             keys.put(id, either);
@@ -224,7 +211,8 @@ final class WriteStores {
                     if (name != null) {
                         String revision =
                                 answer.headers().firstValue("Varve-Revision").orElseThrow();
-                        requests.put(name, key + " " + value + " " + revision.substring(revision.lastIndexOf('-') + 1));
+                        String number = revision.substring(revision.lastIndexOf('-') + 1);
+                        lists.add("requests", String.join(" ", name, key, value, number));
                     }
                 } else if (killed) {
                     return;
@@ -235,62 +223,6 @@ final class WriteStores {
                 return; // It was killed.
             } catch (InterruptedException e) {
                 throw new IllegalStateException(e);
-            }
-        }
-    }
-
-    // -------------------------------------------------------------------------------------------------------- lists
-
-    private static byte[] value(int seed, int length) {
-        StringBuilder text = new StringBuilder();
-        while (text.length() < length) {
-            text.append("value-").append(seed).append('-');
-        }
-        return text.substring(0, length).getBytes(UTF_8);
-    }
-
-    private static String hex(byte[] key) {
-        return HexFormat.of().formatHex(key);
-    }
-
-    private static String text(byte[] value) {
-        CRC32C checksum = new CRC32C();
-        checksum.update(value);
-        return value.length + "-" + Long.toHexString(checksum.getValue());
-    }
-
-    private void pack(Path archive, Path directory) throws IOException {
-        StringBuilder sizes = new StringBuilder();
-        try (ZipOutputStream zip = new ZipOutputStream(Files.newOutputStream(archive));
-                var all = Files.walk(directory)) {
-            zip.setLevel(9);
-            for (Path file : all.filter(Files::isRegularFile).sorted().toList()) {
-                byte[] bytes = Files.readAllBytes(file);
-                int length = bytes.length;
-                while (length > 0 && bytes[length - 1] == 0) {
-                    length--;
-                }
-                zip.putNextEntry(new ZipEntry(directory.relativize(file).toString()));
-                zip.write(bytes, 0, length);
-                sizes.append(directory.relativize(file))
-                        .append(' ')
-                        .append(bytes.length)
-                        .append('\n');
-            }
-            StringBuilder values = new StringBuilder();
-            new TreeMap<>(keys)
-                    .forEach((key, each) -> values.append(key)
-                            .append(' ')
-                            .append(String.join(" ", each))
-                            .append('\n'));
-            StringBuilder named = new StringBuilder();
-            new TreeMap<>(requests)
-                    .forEach((name, each) ->
-                            named.append(name).append(' ').append(each).append('\n'));
-            for (var list :
-                    Map.of("keys", values, "requests", named, "sizes", sizes).entrySet()) {
-                zip.putNextEntry(new ZipEntry(list.getKey()));
-                zip.write(list.getValue().toString().getBytes(UTF_8));
             }
         }
     }

@@ -1,0 +1,122 @@
+package dev.varve.systemtests;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.storage.Cursor;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.zip.CRC32C;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+
+/**
+ * The unpacked stores of a released version, and the lists of what they must contain. The programs in {@code released}
+ * describe the lists.
+ */
+record ReleasedArchive(Path directory) {
+
+    /** The key that a test adds to a store. It must be there when the store is opened again. */
+    static final byte[] NEW = "written by the present version".getBytes(UTF_8);
+
+    static ReleasedArchive unpack(String name, Path directory) throws IOException {
+        try (InputStream archive = Objects.requireNonNull(
+                        ReleasedArchive.class.getResourceAsStream("/released/" + name + ".zip"));
+                ZipInputStream zip = new ZipInputStream(archive)) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Path file = directory.resolve(entry.getName());
+                Files.createDirectories(Objects.requireNonNull(file.getParent()));
+                Files.copy(zip, file);
+            }
+        }
+        ReleasedArchive archive = new ReleasedArchive(directory);
+        for (String[] fields : archive.list("sizes", " ")) {
+            try (RandomAccessFile file =
+                    new RandomAccessFile(directory.resolve(fields[0]).toFile(), "rw")) {
+                file.setLength(Long.parseLong(fields[1]));
+            }
+        }
+        return archive;
+    }
+
+    /** Returns the fields of each line of a list. */
+    List<String[]> list(String name, String separator) throws IOException {
+        List<String> lines = Files.readAllLines(directory.resolve(name));
+        assertThat(lines).as(name).isNotEmpty();
+        return lines.stream().map(line -> line.split(separator, -1)).toList();
+    }
+
+    /** Returns the keys whose deadline was near when the store was killed. */
+    List<byte[]> overdue() throws IOException {
+        return list("overdue", " ").stream()
+                .map(fields -> HexFormat.of().parseHex(fields[0]))
+                .toList();
+    }
+
+    /**
+     * Returns the deadline of each key whose last write was answered, by the key in hexadecimal; 0 if it has none.
+     * Deleted keys are left out.
+     */
+    Map<String, Long> deadlines() throws IOException {
+        Map<String, Long> deadlines = new TreeMap<>();
+        for (String[] fields : list("keys", " ")) {
+            if (fields.length == 2 && !fields[1].equals("none")) {
+                deadlines.put(fields[0], 0L);
+            }
+        }
+        for (String[] fields : list("deadlines", " ")) {
+            deadlines.put(fields[0], Long.valueOf(fields[1]));
+        }
+        return deadlines;
+    }
+
+    /** See {@link #checkContents(Map, boolean)}. */
+    void checkContents(Store store, boolean again) throws IOException {
+        Map<String, byte[]> entries = new HashMap<>();
+        try (Cursor cursor = store.range(KeyRange.all())) {
+            while (cursor.next()) {
+                entries.put(HexFormat.of().formatHex(cursor.key()), cursor.value());
+            }
+        }
+        checkContents(entries, again);
+    }
+
+    /**
+     * Checks that a store has all that was acknowledged, and nothing else.
+     *
+     * @param entries all its values, by the key in hexadecimal
+     * @param again whether the test has added {@link #NEW} before it opened the store this time
+     */
+    void checkContents(Map<String, byte[]> entries, boolean again) throws IOException {
+        Map<String, byte[]> found = new TreeMap<>(entries);
+        byte[] added = found.remove(HexFormat.of().formatHex(NEW));
+        if (again) {
+            assertThat(added).as("what was written the last time").isEqualTo(NEW);
+        }
+        for (String[] fields : list("keys", " ")) {
+            byte[] value = found.remove(fields[0]);
+            assertThat(value == null ? "none" : summary(value))
+                    .as(() -> new String(HexFormat.of().parseHex(fields[0]), UTF_8))
+                    .isIn(Arrays.asList(fields).subList(1, fields.length));
+        }
+        assertThat(found.keySet()).as("keys that nobody wrote").isEmpty();
+    }
+
+    private static String summary(byte[] value) {
+        CRC32C checksum = new CRC32C();
+        checksum.update(value);
+        return value.length + "-" + Long.toHexString(checksum.getValue());
+    }
+}
