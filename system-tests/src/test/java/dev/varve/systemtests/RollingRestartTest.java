@@ -8,9 +8,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,6 +16,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,13 +25,11 @@ import org.junit.jupiter.api.io.TempDir;
  * Shuts down and restarts all nodes, one after the other, under load. Clients that repeat a failed request once see no
  * error.
  */
+@Tag("proof")
 class RollingRestartTest {
 
     private static final int CLIENTS = 6;
     private static final int ROUNDS = Integer.getInteger("varve.rolling.rounds", 1);
-
-    /** Names the launcher of a built checkout of an older version. */
-    private static final String OLDER = "varve.upgrade.from";
 
     @TempDir
     private Path directory;
@@ -128,45 +125,26 @@ class RollingRestartTest {
         }
     }
 
-    /** Nodes of an older version are upgraded one after the other, and then go back. */
+    /** Nodes of an older version are upgraded one after the other, and then go back. Uses only what 0.1.0 has. */
     @Test
-    @EnabledIfSystemProperty(named = OLDER, matches = ".+")
+    @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
     void noRequestFailsWhileNodesAreUpgradedAndGoBack() throws Exception {
-        Path secret = Files.createFile(
-                directory.resolve("secret"),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(secret, "known to nodes of both versions");
+        TwoVersions versions = new TwoVersions(directory);
+        Path secret =
+                SelfSignedCertificate.writePrivate(directory.resolve("secret"), "known to nodes of both versions");
         List<String> arguments = List.of("--memory=40MiB", "--cluster-secret-file=" + secret);
         try (ClusterProcesses cluster = new ClusterProcesses(
-                        directory, ClusterProcesses.NAMES, arguments, (from, to, listened) -> listened, this::either)
+                        directory, ClusterProcesses.NAMES, arguments, (from, to, listened) -> listened, versions)
                 .start()) {
             underLoad(cluster, () -> {
                 for (String name : ClusterProcesses.NAMES) {
-                    restart(cluster, name, () -> Files.createFile(upgraded(name)));
+                    restart(cluster, name, () -> versions.upgrade(name));
                 }
                 for (String name : ClusterProcesses.NAMES) {
-                    restart(cluster, name, () -> Files.delete(upgraded(name)));
+                    restart(cluster, name, () -> versions.downgrade(name));
                 }
             });
         }
-    }
-
-    /** While this file is there, a node starts in the present version. */
-    private Path upgraded(String name) {
-        return directory.resolve(name + ".upgraded");
-    }
-
-    private List<String> either(String name, List<String> jvmOptions, List<String> arguments) {
-        List<String> command = new ArrayList<>(List.of(
-                "bash",
-                "-c",
-                "if [[ -e $0 ]]; then exec \"${@:3}\"; else exec env VARVE_JAVA_OPTS=\"$2\" \"$1\" \"${@: -"
-                        + arguments.size() + "}\"; fi",
-                upgraded(name).toString(),
-                System.getProperty(OLDER),
-                String.join(" ", jvmOptions)));
-        command.addAll(Program.command(jvmOptions, arguments));
-        return command;
     }
 
     /** Something that is done while clients write and read. */

@@ -1,0 +1,448 @@
+package dev.varve.systemtests;
+
+import static dev.varve.systemtests.ClusterProcesses.NAMES;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.client.BatchResult;
+import dev.varve.client.Change;
+import dev.varve.client.Changes;
+import dev.varve.client.ClientOptions;
+import dev.varve.client.PutOptions;
+import dev.varve.client.UnreachableException;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.client.Watch;
+import dev.varve.client.WriteBatch;
+import dev.varve.commands.users.Secret;
+import dev.varve.testkit.network.FreePort;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Upgrades three nodes from 0.2.0 or later, one after the other, and takes them back in the same way. The cluster has
+ * users, and TLS on all ports. Each restarted node first follows and then leads, so every mix of versions occurs.
+ *
+ * <p>Meanwhile Java and Redis clients write through all nodes, and watches follow them. Each write adds 1 to the
+ * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
+ * counter above the number of keys.
+ */
+@Tag("proof")
+@EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
+class RollingUpgradeTest {
+
+    private static final Duration PATIENCE = Duration.ofSeconds(Program.PATIENCE_SECONDS);
+    private static final Duration PAUSE = Duration.ofMillis(100);
+    private static final int WRITES_PER_STAGE = 10;
+    private static final String LAST_KEY = "app/last";
+
+    @TempDir
+    private Path directory;
+
+    private final ExecutorService threads = Executors.newCachedThreadPool();
+    private final Map<String, Integer> redisPorts = new HashMap<>();
+    private final String adminSecret = Secret.generate(new SecureRandom());
+    private final List<Writer> writers = new ArrayList<>();
+
+    /** The threads of writers and watches. None may end before the test ends it. */
+    private final List<Future<?>> running = new ArrayList<>();
+
+    private TwoVersions versions;
+    private ClusterProcesses cluster;
+    private ClientOptions options;
+    private volatile boolean stopped;
+
+    @BeforeEach
+    void start() throws Exception {
+        SelfSignedCertificate tls = SelfSignedCertificate.create(directory);
+        options = ClientOptions.defaults().withTlsCa(tls.certificate()).withRetryFor(PATIENCE);
+        Path firstAdmin = SelfSignedCertificate.writePrivate(directory.resolve("first-admin"), "ann:" + adminSecret);
+        List<String> shared = List.of(
+                "--memory=40MiB",
+                "--first-admin-file=" + firstAdmin,
+                "--tls-cert=" + tls.certificate(),
+                "--tls-key=" + tls.key(),
+                "--raft-tls-cert=" + tls.certificate(),
+                "--raft-tls-key=" + tls.key(),
+                "--raft-tls-ca=" + tls.certificate());
+        for (String name : NAMES) {
+            redisPorts.put(name, FreePort.find());
+        }
+        versions = new TwoVersions(directory);
+        ClusterProcesses.Starter withRedis = (name, jvmOptions, arguments) -> versions.command(
+                name,
+                jvmOptions,
+                Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + redisPorts.get(name)))
+                        .toList());
+        cluster = new ClusterProcesses(directory, NAMES, shared, (from, to, port) -> port, withRedis);
+        for (String name : NAMES) {
+            cluster.node(name).launch();
+        }
+        awaitWhole();
+    }
+
+    @AfterEach
+    void stop() {
+        stopped = true;
+        threads.shutdownNow();
+        cluster.close();
+    }
+
+    @Test
+    void noWriteIsLostOrDoubledAndNoWatchMissesOne() throws Exception {
+        String writerSecret = addUser("n1", "app", "{\"write\":\"app/\"}");
+        String readerSecret = addUser("n1", "reader", "{\"read\":\"app/\"}");
+        try (VarveClient client = client("n1", writerSecret)) {
+            String first = client.put(bytes("app/first"), new byte[0], PutOptions.defaults());
+            List<Future<List<String>>> watches = new ArrayList<>();
+            for (String name : NAMES) {
+                watches.add(threads.submit(() -> watch(name, readerSecret, first)));
+                writers.add(new JavaWriter(name, writerSecret));
+                writers.add(new RedisWriter(name, writerSecret));
+            }
+            List<Future<Void>> writing =
+                    writers.stream().map(each -> threads.submit(each::run)).toList();
+            running.addAll(watches);
+            running.addAll(writing);
+            awaitWrites();
+            for (String name : NAMES) {
+                restart(name, true);
+            }
+            for (String name : NAMES) {
+                restart(name, false);
+            }
+            stopped = true;
+            for (Future<Void> each : writing) {
+                each.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            }
+            client.put(bytes(LAST_KEY), new byte[0]);
+            List<String> changes = watches.getFirst().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            for (Future<List<String>> watch : watches) {
+                assertThat(watch.get(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isEqualTo(changes);
+            }
+            for (Writer writer : writers) {
+                writer.check(ClusterProcesses.entries(client, writer.prefix), changes);
+            }
+            System.out.printf("Each of %d watches has reported the same %,d changes%n", watches.size(), changes.size());
+        }
+        try (VarveClient admin = client("n1", adminSecret)) {
+            assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
+                    .contains("\"equal\":true");
+        }
+    }
+
+    private void restart(String name, boolean upgrade) throws Exception {
+        System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
+        assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
+        if (upgrade) {
+            versions.upgrade(name);
+        } else {
+            versions.downgrade(name);
+        }
+        cluster.node(name).launch();
+        awaitWhole();
+        awaitWrites();
+        changeUsers(name);
+        try (VarveClient admin = client(name, adminSecret)) {
+            await(name, name + " leads", () -> {
+                if (admin.page("/v1/cluster").text().contains("\"leader\":\"" + name + "\"")) {
+                    return true;
+                }
+                transferLeadership(admin, name);
+                return false;
+            });
+        }
+        awaitWrites();
+        changeUsers(NAMES.get((NAMES.indexOf(name) + 1) % NAMES.size()));
+    }
+
+    private static void transferLeadership(VarveClient admin, String name) {
+        try {
+            admin.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
+        } catch (VarveException e) { // An earlier transfer is in progress. The caller tries again.
+            System.out.println(e.getMessage());
+        }
+    }
+
+    /** Adds and removes a user through one node. All nodes must follow, on both ports. */
+    private void changeUsers(String through) throws IOException {
+        String secret = addUser(through, "guest", "{\"read\":\"guest/\"}");
+        for (String name : NAMES) {
+            try (VarveClient guest = only(name, secret);
+                    RedisConnection redis = redis(name)) {
+                await(
+                        name,
+                        "the new user is known",
+                        () -> guest.page("/v1/whoami").status() == 200);
+                assertThat(guest.page("/v1/key?key=guest/none").status()).isEqualTo(404);
+                assertThat(guest.page("/v1/key?key=app/first").status()).isEqualTo(403);
+                assertThat(redis.call("GET", "app/first")).startsWith("-NOAUTH");
+                assertThat(redis.call("AUTH", secret)).isEqualTo("+OK");
+                assertThat(redis.call("SET", "guest/none", "")).startsWith("-NOPERM");
+            }
+        }
+        try (VarveClient admin = client(through, adminSecret)) {
+            admin.change("DELETE", "/v1/users/guest");
+        }
+        for (String name : NAMES) {
+            try (VarveClient guest = only(name, secret)) {
+                assertThat(guest.page("/v1/key?key=guest/none").status()).isEqualTo(401);
+            }
+        }
+    }
+
+    private String addUser(String through, String user, String right) {
+        try (VarveClient admin = client(through, adminSecret)) {
+            admin.document("PUT", "/v1/users/" + user, null, "{\"rights\":[" + right + "]}");
+            String answer = admin.document("POST", "/v1/users/" + user + "/secrets", null, null)
+                    .text();
+            return answer.substring(answer.indexOf("vrv_")).substring(0, Secret.CHARACTERS);
+        }
+    }
+
+    /** Returns each change up to the last key, as {@code KEY=VALUE REVISION}. */
+    private List<String> watch(String first, String secret, String after) {
+        List<String> seen = new ArrayList<>();
+        try (VarveClient client = client(first, secret);
+                Watch watch = client.watch(bytes("app/"), after)) {
+            while (seen.isEmpty() || !seen.getLast().startsWith(LAST_KEY)) {
+                Changes changes = Objects.requireNonNull(watch.next());
+                for (Change change : changes.changes()) {
+                    Change.Put put = (Change.Put) change;
+                    seen.add(new String(put.key(), UTF_8) + "=" + new String(put.value(), UTF_8) + " "
+                            + changes.revision());
+                }
+            }
+        }
+        return seen;
+    }
+
+    /** Writes keys with one prefix until the test ends. */
+    private abstract static class Writer {
+
+        final String prefix;
+        final String counter;
+        final String secret;
+        final AtomicInteger writes = new AtomicInteger();
+        final Set<String> acknowledged = new TreeSet<>();
+        final Set<String> unknown = new TreeSet<>();
+
+        Writer(String name, String secret) {
+            this.prefix = "app/" + name + "/";
+            this.counter = prefix + "counter";
+            this.secret = secret;
+        }
+
+        abstract Void run() throws Exception;
+
+        void acknowledge(String key) {
+            acknowledged.add(key);
+            writes.incrementAndGet();
+        }
+
+        void check(Map<String, String> entries, List<String> changes) {
+            Map<String, String> stored = new TreeMap<>(entries);
+            String count = stored.remove(counter);
+            assertThat(count).as(counter).isEqualTo(Integer.toString(stored.size()));
+            assertThat(stored.keySet().stream().filter(key -> !unknown.contains(key)))
+                    .containsExactlyElementsOf(acknowledged);
+            List<String> own = changes.stream()
+                    .filter(change -> change.startsWith(prefix))
+                    .map(change -> change.substring(0, change.lastIndexOf(' ')))
+                    .toList();
+            assertThat(own.stream().filter(change -> change.startsWith(counter)))
+                    .containsExactlyElementsOf(IntStream.rangeClosed(1, stored.size())
+                            .mapToObj(number -> counter + "=" + number)
+                            .toList());
+            assertThat(own.stream()
+                            .filter(change -> !change.startsWith(counter))
+                            .sorted())
+                    .containsExactlyElementsOf(stored.entrySet().stream()
+                            .map(Object::toString)
+                            .sorted()
+                            .toList());
+            System.out.printf(
+                    "%s: %,d writes acknowledged, %d with an unknown outcome, 0 lost, 0 doubled%n",
+                    prefix, acknowledged.size(), unknown.size());
+        }
+    }
+
+    /** The Java client repeats a write until it has the answer, so it must never fail. */
+    private final class JavaWriter extends Writer {
+
+        private final String first;
+
+        JavaWriter(String first, String secret) {
+            super("java-" + first, secret);
+            this.first = first;
+        }
+
+        @Override
+        Void run() throws InterruptedException {
+            try (VarveClient client = client(first, secret)) {
+                for (long number = 1; !stopped; number++) {
+                    String key = prefix + number;
+                    BatchResult result = client.write(new WriteBatch()
+                            .ifAbsent(bytes(key))
+                            .put(bytes(key), bytes(key), Duration.ofDays(1))
+                            .increment(bytes(counter), 1));
+                    assertThat(result.counters()).as(key).containsExactly(number);
+                    acknowledge(key);
+                    assertThat(client.get(bytes(key))).as(key).isEqualTo(bytes(key));
+                    Thread.sleep(PAUSE);
+                }
+            }
+            return null;
+        }
+    }
+
+    /** Stays with one node, connects again when it is back, and never repeats a write. */
+    private final class RedisWriter extends Writer {
+
+        private final String node;
+        private int number;
+
+        RedisWriter(String node, String secret) {
+            super("redis-" + node, secret);
+            this.node = node;
+        }
+
+        @Override
+        Void run() throws InterruptedException {
+            while (!stopped) {
+                try (RedisConnection redis = redis(node)) {
+                    expect(redis, "+OK", "AUTH", secret);
+                    while (!stopped) {
+                        write(redis, prefix + ++number);
+                        Thread.sleep(PAUSE);
+                    }
+                } catch (IOException away) {
+                    Thread.sleep(PAUSE.multipliedBy(3));
+                }
+            }
+            return null;
+        }
+
+        private void write(RedisConnection redis, String key) throws IOException {
+            String value = '"' + key + '"';
+            expect(redis, "+OK", "MULTI");
+            expect(redis, "+QUEUED", "EXISTS", key, key);
+            expect(redis, "+QUEUED", "SET", key, key, "EX", "86400");
+            expect(redis, "+QUEUED", "EXISTS", key, key);
+            expect(redis, "+QUEUED", "MGET", key, key + "/none");
+            expect(redis, "+QUEUED", "STRLEN", key);
+            expect(redis, "+QUEUED", "DEL", key + "/none");
+            expect(redis, "+QUEUED", "INCR", counter);
+            unknown.add(key);
+            String reply = redis.call("EXEC");
+            if (!reply.startsWith("-UNKNOWN")) {
+                unknown.remove(key);
+            }
+            assertThat(served(reply)).startsWith("[:0, +OK, :2, [" + value + ", nil], :" + key.length() + ", :0, :");
+            acknowledge(key);
+            expect(redis, value, "GET", key);
+            expect(redis, ":1", "EXISTS", key, key + "/none");
+        }
+
+        private static void expect(RedisConnection redis, String reply, String... command) throws IOException {
+            assertThat(served(redis.call(command))).as(command[0]).isEqualTo(reply);
+        }
+
+        /** Gives up the connection after the two errors that a restart can cause. */
+        private static String served(String reply) throws IOException {
+            if (reply.startsWith("-LOADING") || reply.startsWith("-UNKNOWN")) {
+                throw new IOException(reply);
+            }
+            return reply;
+        }
+    }
+
+    private void awaitWrites() {
+        for (Writer writer : writers) {
+            int before = writer.writes.get();
+            await("n1", "writes of " + writer.prefix, () -> writer.writes.get() >= before + WRITES_PER_STAGE);
+        }
+    }
+
+    /** Waits until each node is ready, and sees all nodes as reachable voters. */
+    private void awaitWhole() {
+        for (String name : NAMES) {
+            try (VarveClient admin = only(name, adminSecret)) {
+                await(name, "all nodes are there, as " + name + " sees it", () -> {
+                    try {
+                        return admin.page("/readyz").status() == 200
+                                && admin.page("/v1/cluster")
+                                                .text()
+                                                .split("\"voter\":true,[^}]*\"reachable\":true", -1)
+                                                .length
+                                        == NAMES.size() + 1;
+                    } catch (UnreachableException notListening) {
+                        return false;
+                    }
+                });
+            }
+        }
+    }
+
+    private void await(String node, String what, BooleanSupplier condition) {
+        cluster.node(node).await(what, Duration.ofMillis(200), () -> {
+            for (Future<?> thread : running) {
+                if (thread.isDone()) {
+                    throw new AssertionError("a client has failed\n" + cluster.logs(), thread.exceptionNow());
+                }
+            }
+            return condition.getAsBoolean();
+        });
+    }
+
+    /** Returns a client of all nodes that begins with the given one. */
+    private VarveClient client(String first, String secret) {
+        String urls = Stream.concat(Stream.of(first), NAMES.stream())
+                .distinct()
+                .map(this::url)
+                .collect(Collectors.joining(","));
+        return VarveClient.connect(urls, options.withSecret(secret));
+    }
+
+    private VarveClient only(String name, String secret) {
+        return VarveClient.connect(url(name), options.withSecret(secret).withRetryFor(Duration.ZERO));
+    }
+
+    private String url(String name) {
+        return cluster.node(name).url().replace("http:", "https:");
+    }
+
+    private RedisConnection redis(String name) throws IOException {
+        return new RedisConnection(
+                Objects.requireNonNull(options.tls()).getSocketFactory(), Objects.requireNonNull(redisPorts.get(name)));
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
+    }
+}
