@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
-  <!-- Names the Java clients for the command 'run'. No module of the build. -->
+  <!-- Names the Java clients for the commands 'run' and 'pools'. No module of the build. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.varve</groupId>
   <artifactId>redis-clients</artifactId>
