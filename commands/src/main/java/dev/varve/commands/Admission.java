@@ -6,11 +6,13 @@ import dev.varve.storage.StoreException;
 final class Admission {
 
     private final SequencerLimits limits;
+    private final ValueMemory values;
     private int commands;
     private long bytes;
 
-    Admission(SequencerLimits limits) {
+    Admission(SequencerLimits limits, ValueMemory values) {
         this.limits = limits;
+        this.values = values;
     }
 
     /** Admits a command, or returns false if it would exceed a limit. */
@@ -25,9 +27,10 @@ final class Admission {
     }
 
     /** Releases the share of an admitted command that has been answered. */
-    void leave(long sizeBytes) {
+    void leave(PendingCommand command) {
         commands--;
-        bytes -= sizeBytes;
+        bytes -= command.sizeBytes;
+        values.leave(command);
     }
 
     int commands() {

@@ -127,10 +127,12 @@ public record Command(
         }
         Set<byte[]> changed = new TreeSet<>(Arrays::compareUnsigned);
         changed.addAll(transaction.changedKeys());
+        Set<byte[]> read = new TreeSet<>(Arrays::compareUnsigned);
+        read.addAll(transaction.keysWithValue());
         return new Command(conditions, effects)
                 .computing(transaction.keys().stream()
-                        .<ComputedChange>map(
-                                key -> new ComputedChange.Involved(key, changed.contains(key), transaction))
+                        .<ComputedChange>map(key -> new ComputedChange.Involved(
+                                key, changed.contains(key), read.contains(key), transaction))
                         .toList());
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.operations.Evaluation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
@@ -7,6 +8,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.Transaction;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -45,7 +47,17 @@ final class Computation {
     /** When the leader received the command. */
     private final Times times;
 
-    private final int valueBytesMax;
+    private final ValueLimits limits;
+
+    /** The length of each value that was read, and their sum. Null until one is longer than a counter. */
+    @GuardedBy("this")
+    private int @Nullable [] lengths;
+
+    @GuardedBy("this")
+    private long readBytes;
+
+    /** The size of the values that the changes store. */
+    private long writtenBytes;
 
     /** The state of each key, as the last decision found it. */
     private final @Nullable StoredValue[] present;
@@ -66,7 +78,7 @@ final class Computation {
         this.transaction = command.transaction();
         this.operations = transaction == null ? operations(command.computed()) : transaction.operations();
         this.times = new Times(state.clusterMicros(), state.wallMicros());
-        this.valueBytesMax = state.valueBytesMax();
+        this.limits = state.limits();
         this.present = new StoredValue[command.computed().size()];
         RequestId id = command.request();
         if (id != null && id.origin() == RequestId.Origin.CLIENT && command.increments() > REMEMBERED_COUNTERS_MAX) {
@@ -93,9 +105,45 @@ final class Computation {
         present[read.index()] = state;
     }
 
-    /** Assumes that no write of these keys is on its way. Returns false if their state is not in memory. */
+    /**
+     * Counts a value that is read, once for each key. Cold reads call this without the sequencer's lock.
+     *
+     * @return the size of all values so far
+     * @throws StoreException if that exceeds the limit
+     */
+    synchronized long reads(Condition.Reads read, int length) {
+        int[] known = lengths == null ? new int[present.length] : lengths;
+        lengths = known;
+        readBytes += (long) length - known[read.index()];
+        known[read.index()] = length;
+        limits.check("read", readBytes);
+        return readBytes;
+    }
+
+    /** Returns the size of the values that were read or computed, beyond those in a command of this size. */
+    synchronized long valueBytes(long commandBytes) {
+        return readBytes + Math.max(0, writtenBytes - commandBytes);
+    }
+
+    /** Drops all values. They have to be read and computed again. */
+    synchronized void forget() {
+        Arrays.fill(present, null);
+        basis = null;
+        effects = new WriteBatch();
+        lengths = null;
+        readBytes = 0;
+        writtenBytes = 0;
+        if (transaction != null) {
+            transaction.setResults(null);
+        }
+    }
+
+    /**
+     * Assumes that no write of these keys is on its way. Returns false if their state is not in memory, or
+     * if the changes depend on values that can be large.
+     */
     boolean guess(StateReader state) {
-        if (expires()) {
+        if (expires() || (transaction != null && !transaction.keysWithValue().isEmpty())) {
             return false;
         }
         List<ComputedChange> changes = command.computed();
@@ -112,7 +160,7 @@ final class Computation {
     /**
      * Computes the changes from the state that was found. Returns false if they are the same as before.
      *
-     * @throws StoreException if a counter cannot be incremented
+     * @throws StoreException if a counter cannot be incremented, or the values exceed their limit
      */
     boolean compute() {
         if (basis != null && Arrays.equals(basis, present)) {
@@ -127,9 +175,15 @@ final class Computation {
         for (int i = 0; i < present.length; i++) {
             keys.put(command.computed().get(i).key(), present[i]);
         }
-        Evaluation.Outcome outcome = Evaluation.run(operations, keys::get, times, valueBytesMax);
+        Evaluation.Outcome outcome = Evaluation.run(operations, keys::get, times, limits);
+        writtenBytes = outcome.writtenBytes();
         if (transaction == null) {
             counters = counters(outcome.results());
+        } else if (outcome.resultBytes() > transaction.resultBytesMax()) {
+            transaction.setResults(List.of(new Result(Result.Failure.RESULTS_TOO_LARGE, outcome.resultBytes(), null)));
+            effects = new WriteBatch();
+            writtenBytes = 0;
+            return true;
         } else {
             transaction.setResults(outcome.results());
         }

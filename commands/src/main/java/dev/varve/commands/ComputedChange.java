@@ -32,8 +32,10 @@ public sealed interface ComputedChange {
      * for each key of the transaction, and no others.
      *
      * @param writes whether an operation can change the key
+     * @param needsValue whether an operation needs its value
      */
-    record Involved(byte[] key, boolean writes, Transaction transaction) implements ComputedChange {}
+    record Involved(byte[] key, boolean writes, boolean needsValue, Transaction transaction)
+            implements ComputedChange {}
 
     /**
      * Ends a key if this is still its deadline, and forgets the deadline otherwise. Only the leader makes this change,

@@ -58,8 +58,6 @@ public sealed interface Condition {
     /** Reads the key of a computed change, and always holds. It makes the command wait like any other condition. */
     record Reads(ComputedChange change, int index) implements Added {
 
-        private static final byte[] NOT_KEPT = {};
-
         @Override
         public byte[] key() {
             return change.key();
@@ -67,7 +65,14 @@ public sealed interface Condition {
 
         /** Returns whether the change depends on the value of the key, and not only on its deadline. */
         boolean needsValue() {
-            return !(change instanceof ComputedChange.ExpiringPut);
+            return change instanceof ComputedChange.Involved involved
+                    ? involved.needsValue()
+                    : change instanceof ComputedChange.Increment;
+        }
+
+        /** Returns whether the change depends on a value of this length. A long value is no counter, whatever it is. */
+        boolean needsValue(int length) {
+            return needsValue() && !(change instanceof ComputedChange.Increment && length > Command.COUNTER_BYTES_MAX);
         }
 
         /** Returns the state of the key as far as the change depends on it, or null if the key does not exist. */
@@ -84,14 +89,13 @@ public sealed interface Condition {
 
         @Nullable
         static StoredValue found(KeyVersion version) {
-            return version.revision() == 0 ? null : new StoredValue(NOT_KEPT, version.deadlineMicros());
+            return version.revision() == 0 ? null : StoredValue.withoutBytes(version.deadlineMicros());
         }
 
-        /** Many commands may wait, and values are large. So a value that cannot be a counter is not kept for one. */
         private StoredValue found(byte[] value, long deadlineMicros) {
-            boolean counts = change instanceof ComputedChange.Increment;
-            boolean kept = needsValue() && !(counts && value.length > Command.COUNTER_BYTES_MAX);
-            return new StoredValue(kept ? value : NOT_KEPT, deadlineMicros);
+            return needsValue(value.length)
+                    ? new StoredValue(value, deadlineMicros)
+                    : StoredValue.withoutBytes(deadlineMicros);
         }
     }
 

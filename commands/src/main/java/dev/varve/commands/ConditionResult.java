@@ -4,6 +4,7 @@ import dev.varve.commands.operations.StoredValue;
 import dev.varve.storage.Entry;
 import dev.varve.storage.Lookup;
 import java.util.OptionalLong;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,11 @@ record ConditionResult(
 
     static ConditionResult of(@Nullable StoredValue present) {
         return new ConditionResult(true, 0, null, null, present);
+    }
+
+    /** Returns the length of the value that this result keeps. */
+    int keptBytes() {
+        return present == null ? 0 : present.bytes().length;
     }
 
     /** Checks a new request against the newest remembered request of its slot. */
@@ -74,16 +80,28 @@ record ConditionResult(
         };
     }
 
-    /** Checks a condition, reading from disk if needed. */
-    static ConditionResult read(Condition condition, StateReader state) {
+    /**
+     * Checks a condition, reading from disk if needed. No value is read if its length decides.
+     *
+     * @param mayKeep is asked before a value is read that the result will keep, with its length
+     * @return null if {@code mayKeep} has refused
+     */
+    static @Nullable ConditionResult read(Condition condition, StateReader state, IntPredicate mayKeep) {
         return switch (condition) {
             case Condition.OnRevision onRevision -> of(onRevision, state.revision(onRevision.key()));
             case Condition.Unanswered unanswered -> of(unanswered, state.note(unanswered.key()));
             case Condition.NewestOfSlot newest -> of(newest, newest.slot().read(state, newest.generation()));
             case Condition.ValueIs valueIs ->
-                of(valueIs, state.find(valueIs.key()).entry());
-            case Condition.Reads read when read.needsValue() -> of(read.found(state.find(read.key())));
-            case Condition.Reads read -> of(Condition.Reads.found(state.version(read.key())));
+                state.valueLength(valueIs.key()) == valueIs.value().length
+                        ? of(valueIs, state.find(valueIs.key()).entry())
+                        : new ConditionResult(false, state.revision(valueIs.key()));
+            case Condition.Reads read -> {
+                int length = read.needsValue() ? state.valueLength(read.key()) : 0;
+                if (!read.needsValue(length)) {
+                    yield of(Condition.Reads.found(state.version(read.key())));
+                }
+                yield mayKeep.test(length) ? of(read.found(state.find(read.key()))) : null;
+            }
         };
     }
 

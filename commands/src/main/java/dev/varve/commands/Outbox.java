@@ -44,12 +44,12 @@ final class Outbox {
     }
 
     private void unchanged(PendingCommand command) {
-        admission.leave(command.sizeBytes);
+        admission.leave(command);
         actions.add(() -> guarded(() -> command.callback.committed(0, CommandCallback.NO_COUNTERS)));
     }
 
     void conditionFailed(PendingCommand command, int condition, long currentRevision) {
-        admission.leave(command.sizeBytes);
+        admission.leave(command);
         actions.add(() -> guarded(() -> command.callback.conditionFailed(condition, currentRevision)));
     }
 
@@ -69,7 +69,7 @@ final class Outbox {
         } else if (earlier.failedCondition() >= 0) {
             conditionFailed(command, earlier.failedCondition(), earlier.currentRevision());
         } else if (earlier.counters().length == command.command.increments()) {
-            admission.leave(command.sizeBytes);
+            admission.leave(command);
             actions.add(() -> guarded(() -> command.callback.committed(finding.revision(), earlier.counters())));
         } else {
             failed(
@@ -95,7 +95,7 @@ final class Outbox {
     }
 
     void failed(PendingCommand command, StoreException failure) {
-        admission.leave(command.sizeBytes);
+        admission.leave(command);
         refused(command, failure);
     }
 

@@ -9,6 +9,7 @@ import dev.varve.storage.WriteCallback;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,6 +78,12 @@ final class PendingCommand implements WriteCallback {
     /** Results of cold reads by index of the condition; null before the first. */
     @Nullable
     ConditionResult @Nullable [] findings;
+    /** The memory that the command holds for values; null if it computes nothing. */
+    final ValueMemory.@Nullable Share valueShare;
+
+    /** Whether a cold read has found no memory for its value. */
+    boolean lacksMemory;
+
     /** The failure of a cold read, or null. */
     @Nullable
     StoreException readFailure;
@@ -148,6 +155,7 @@ final class PendingCommand implements WriteCallback {
         this.conditions = conditions(command, note);
         this.usersRevision = command.sender().usersRevision();
         this.computation = command.computed().isEmpty() ? null : new Computation(command, state);
+        this.valueShare = computation == null ? null : new ValueMemory.Share();
         if (computation == null || (sizeBytes >= LARGE_BYTES && isGuessed(computation, state))) {
             write(proposer);
         }
@@ -224,6 +232,37 @@ final class PendingCommand implements WriteCallback {
         } else if (condition instanceof Condition.Reads read && computation != null) {
             computation.found(read, finding.present());
         }
+    }
+
+    /**
+     * Takes memory for the value that a condition reads. Returns false if there is none. Thread-safe.
+     *
+     * @throws StoreException if the command reads too much
+     */
+    boolean holds(Condition condition, int length, ValueMemory memory) {
+        return length <= Command.COUNTER_BYTES_MAX
+                || !(condition instanceof Condition.Reads read)
+                || computation == null
+                || valueShare == null
+                || memory.tryHold(valueShare, computation.reads(read, length));
+    }
+
+    /** Holds just the memory for the values that were read and computed. Returns false if there is too little. */
+    boolean holdsComputed(ValueMemory memory) {
+        if (computation == null || valueShare == null) {
+            return true;
+        }
+        long bytes = computation.valueBytes(sizeBytes);
+        memory.reduce(valueShare, bytes);
+        return memory.tryHold(valueShare, bytes);
+    }
+
+    /** Drops all values, and queues for memory. */
+    void awaitMemory(ValueMemory memory) {
+        findings = null;
+        lacksMemory = false;
+        Objects.requireNonNull(computation).forget();
+        memory.await(this, Objects.requireNonNull(valueShare));
     }
 
     /**
@@ -362,10 +401,11 @@ final class PendingCommand implements WriteCallback {
         return findings == null ? null : findings[condition];
     }
 
-    /** Records the end of a cold read: its result or its failure. */
+    /** Records the end of a cold read: its result, its failure, or neither if there was no memory for the value. */
     void readEnded(int condition, @Nullable ConditionResult finding, @Nullable StoreException failed) {
         if (finding == null) {
-            readFailure = failed;
+            readFailure = failed == null ? readFailure : failed;
+            lacksMemory |= failed == null;
             return;
         }
         if (findings == null) {

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Entry;
@@ -49,6 +50,9 @@ public interface StateReader {
     /** Returns the revision and the deadline of a key. Reads from disk if needed. Never called under a lock. */
     KeyVersion version(byte[] key);
 
+    /** Returns the length of a value without reading it, 0 if there is none. Called only on the cold-read executor. */
+    int valueLength(byte[] key);
+
     /**
      * Looks up a row of the system keyspace without reading the disk. Called under the sequencer's lock: must not
      * block.
@@ -77,9 +81,9 @@ public interface StateReader {
     /** Returns the cluster time in microseconds since 1970, with which deadlines are compared. */
     long clusterMicros();
 
-    /** Returns the maximum size of a value. */
-    default int valueBytesMax() {
-        return StoreOptions.defaults().maxValueBytes();
+    /** Returns the limits for the values of a write. */
+    default ValueLimits limits() {
+        return ValueLimits.of(StoreOptions.defaults());
     }
 
     /** Returns the wall clock in microseconds since 1970, to convert times that clients give. */
@@ -111,6 +115,7 @@ public interface StateReader {
      */
     static StateReader of(Store store, LongSupplier timeMicros, Users users) {
         NoteReader notes = new NoteReader(store);
+        ValueLimits limits = ValueLimits.of(store.options());
         return new StateReader() {
             @Override
             public OptionalLong lookupRevision(byte[] key) {
@@ -168,8 +173,13 @@ public interface StateReader {
             }
 
             @Override
-            public int valueBytesMax() {
-                return store.options().maxValueBytes();
+            public ValueLimits limits() {
+                return limits;
+            }
+
+            @Override
+            public int valueLength(byte[] key) {
+                return store.valueLength(key);
             }
 
             @Override

@@ -1,7 +1,7 @@
 package dev.varve.commands;
 
-import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -16,23 +16,13 @@ final class WaitingCommands {
     private final RequestTable requests;
     private final ColdReads reads;
     private final Outbox outbox;
-    private final ReadEnded readEnded;
+    private final ValueMemory memory;
 
     /** Commands that waited and can now be decided. They are still queued on their keys. */
     private final ArrayDeque<PendingCommand> ready = new ArrayDeque<>();
 
     private int size;
     private long readCount;
-
-    /** Receives the outcome of a read for one condition of a command. Called without the lock. */
-    @FunctionalInterface
-    interface ReadEnded {
-        void ended(
-                PendingCommand command,
-                int condition,
-                @Nullable ConditionResult finding,
-                @Nullable StoreException failure);
-    }
 
     /** @param outbox starts the reads after the lock is released */
     WaitingCommands(
@@ -41,13 +31,13 @@ final class WaitingCommands {
             RequestTable requests,
             ColdReads reads,
             Outbox outbox,
-            ReadEnded readEnded) {
+            ValueMemory memory) {
         this.overlay = overlay;
         this.state = state;
         this.requests = requests;
         this.reads = reads;
         this.outbox = outbox;
-        this.readEnded = readEnded;
+        this.memory = memory;
     }
 
     int size() {
@@ -87,6 +77,7 @@ final class WaitingCommands {
     void await(PendingCommand command, int first) {
         enqueue(command);
         List<Condition> conditions = command.conditions;
+        List<Integer> cold = new ArrayList<>();
         for (int i = first; i < conditions.size(); i++) {
             Condition condition = conditions.get(i);
             HeldKey held = overlay.find(condition);
@@ -94,13 +85,14 @@ final class WaitingCommands {
                 if (command.pendingFinding(held, condition) == null) {
                     awaitEnd(command, held.writer);
                 }
-            } else if (appliedFinding(command, i) == null) {
-                command.awaited++;
-                readCount++;
-                int index = i;
-                outbox.add(() ->
-                        reads.read(condition, (found, failure) -> readEnded.ended(command, index, found, failure)));
+            } else if (!isKnown(command, i)) {
+                cold.add(i);
             }
+        }
+        if (!cold.isEmpty()) {
+            command.awaited += cold.size();
+            readCount += cold.size();
+            outbox.add(() -> reads.read(command, cold));
         }
         if (command.awaited == 0) {
             // The data has become readable without the disk in the meantime, so nothing else will wake this command.
@@ -139,6 +131,10 @@ final class WaitingCommands {
     /** Returns the next command that has nothing to wait for any more, or null. */
     @Nullable
     PendingCommand poll() {
+        PendingCommand granted = ready.isEmpty() ? memory.grant() : null;
+        if (granted != null) {
+            arrived(granted);
+        }
         return ready.poll();
     }
 
@@ -147,5 +143,18 @@ final class WaitingCommands {
         ready.clear();
         size = 0;
         return overlay.clear();
+    }
+
+    /** Returns whether the applied state decides a condition without the disk. Its value counts against the limit. */
+    private boolean isKnown(PendingCommand command, int index) {
+        ConditionResult found = appliedFinding(command, index);
+        return found != null && command.holds(command.conditions.get(index), found.keptBytes(), memory);
+    }
+
+    /** Makes a command wait until there is memory for its values. It keeps its place on its keys. */
+    void awaitMemory(PendingCommand command) {
+        enqueue(command);
+        command.awaited++;
+        command.awaitMemory(memory);
     }
 }

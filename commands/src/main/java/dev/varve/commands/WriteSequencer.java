@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * {@linkplain ComputedChange computed changes}, based on the same state.
  *
  * <p>A command that waits is queued on its keys; see {@link Overlay}. {@link RequestTable} describes requests with a
- * name, and {@link UserBarrier} what happens when users change, and {@link Outbox} when a command is answered.
+ * name, {@link UserBarrier} what happens when users change, {@link ValueMemory} how large values are bounded, and
+ * {@link Outbox} when a command is answered.
  *
  * <h2>The committing thread</h2>
  *
@@ -72,6 +73,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private final Admission admission;
 
+    private final ValueMemory memory;
     private final RequestTable requests;
     private final KeyExpiry expiry;
 
@@ -90,11 +92,13 @@ public final class WriteSequencer {
     public WriteSequencer(StateReader state, Proposer proposer, Executor coldReads, SequencerLimits limits) {
         this.state = state;
         this.proposer = proposer;
-        this.admission = new Admission(limits);
+        this.memory =
+                new ValueMemory(Math.min(limits.maxBytes(), Runtime.getRuntime().maxMemory() / 8), state.limits());
+        this.admission = new Admission(limits, memory);
         this.outbox = new Outbox(admission);
         this.requests = new RequestTable(state, coldReads, limits.maxRequests());
-        this.waiting =
-                new WaitingCommands(overlay, state, requests, new ColdReads(state, coldReads), outbox, this::readEnded);
+        this.waiting = new WaitingCommands(
+                overlay, state, requests, new ColdReads(state, coldReads, memory, this::readEnded), outbox, memory);
         this.users = new UserBarrier(state);
         this.expiry = new KeyExpiry(state, this);
     }
@@ -222,7 +226,11 @@ public final class WriteSequencer {
         try {
             settle();
             stats = new SequencerStats(
-                    admission.commands(), admission.bytes(), waiting.size(), overlay.size(), waiting.readCount());
+                    admission.commands(),
+                    admission.bytes() + memory.usedBytes(),
+                    waiting.size(),
+                    overlay.size(),
+                    waiting.readCount());
             actions = outbox.take();
         } finally {
             lock.unlock();
@@ -278,7 +286,12 @@ public final class WriteSequencer {
             if (command == null) {
                 return;
             }
-            if (!isRefused(command, command.readFailure)) {
+            if (isRefused(command, command.readFailure)) {
+                continue;
+            }
+            if (command.lacksMemory) {
+                waiting.awaitMemory(command);
+            } else {
                 decide(command);
             }
         }
@@ -312,6 +325,10 @@ public final class WriteSequencer {
                     answerNegative(pending, i, finding, writer, basis);
                     return;
                 }
+                if (!pending.holds(condition, finding.keptBytes(), memory)) {
+                    waiting.awaitMemory(pending);
+                    return;
+                }
                 pending.take(condition, finding);
             }
             if (isComputed(pending, basis) && hasRoom(pending)) {
@@ -323,12 +340,16 @@ public final class WriteSequencer {
         }
     }
 
-    /** Computes and encodes the effects. If they are not possible, answers and returns false. */
+    /** Computes and encodes the effects. Returns false if the command was answered instead, or waits for memory. */
     @GuardedBy("lock")
     private boolean isComputed(PendingCommand pending, @Nullable PendingCommand basis) {
         Follower answer;
         try {
             pending.compute(overlay, state);
+            if (!pending.holdsComputed(memory)) {
+                waiting.awaitMemory(pending);
+                return false;
+            }
             if (!pending.changesNothing()) {
                 pending.write(proposer);
                 return true;
@@ -424,7 +445,7 @@ public final class WriteSequencer {
     private void release(PendingCommand write) {
         overlay.forget(write);
         users.ended(write);
-        admission.leave(write.sizeBytes);
+        admission.leave(write);
         if (write.failure != null && write.tookRoom()) {
             requests.giveBack(write);
         }

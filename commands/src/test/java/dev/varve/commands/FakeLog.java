@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
@@ -7,6 +8,7 @@ import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameCursor;
@@ -89,6 +91,8 @@ final class FakeLog implements StateReader, Proposer {
     /** The end of a key. */
     record Ended(byte[] key, long revision, long deadlineMicros) {}
 
+    ValueLimits limits = ValueLimits.of(StoreOptions.defaults());
+
     /** The time of the log. */
     long timeMicros;
 
@@ -114,6 +118,11 @@ final class FakeLog implements StateReader, Proposer {
             accepted.add(new Accepted(batch, rows, callback));
             underLock.run();
         }
+    }
+
+    @Override
+    public ValueLimits limits() {
+        return limits;
     }
 
     @Override
@@ -220,6 +229,12 @@ final class FakeLog implements StateReader, Proposer {
 
     private static long revision(@Nullable Entry entry) {
         return entry == null ? 0 : entry.revision();
+    }
+
+    @Override
+    public int valueLength(byte[] key) {
+        Entry entry = state.get(key);
+        return entry == null ? 0 : entry.value().length;
     }
 
     @Override

@@ -164,6 +164,12 @@ final class WriteSequencerStressTest {
         }
 
         @Override
+        public int valueLength(byte[] key) {
+            Entry entry = state.get(key);
+            return entry == null ? 0 : entry.value().length;
+        }
+
+        @Override
         public Lookup find(byte[] key) {
             Entry entry = state.get(key);
             return entry == null ? Lookup.ABSENT : Lookup.found(entry);

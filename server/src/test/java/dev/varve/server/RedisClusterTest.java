@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.server.resp.RedisSocket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -28,6 +29,17 @@ class RedisClusterTest {
             for (String node : HttpCluster.NODES) {
                 clients.add(new RedisSocket(cluster.resp(node)));
             }
+            long now = Instant.now().getEpochSecond();
+            for (RedisSocket client : clients) {
+                assertThat(Long.parseLong(client.call("LASTSAVE").substring(1))).isBetween(now - 600, now + 600);
+                assertThat(Long.parseLong(client.call("TIME").split(" ", -1)[2]))
+                        .isBetween(now - 600, now + 600);
+                assertThat(client.call("SET", "waited", "1")).isEqualTo("+OK");
+                assertThat(client.call("WAIT", "2", "0")).isEqualTo(":2");
+                assertThat(client.call("DEL", "waited")).isEqualTo(":1");
+                assertThat(client.call("DEL", "waited")).isEqualTo(":0");
+            }
+
             List<String> keys = new ArrayList<>();
             for (int i = 0; i < KEYS; i++) {
                 keys.add("key:" + (100 + i));
@@ -52,6 +64,9 @@ class RedisClusterTest {
             cluster.stop("a");
             cluster.awaitReady("c");
             assertThat(clients.getLast().call("SCAN", forgotten)).isEqualTo("-ERR invalid cursor");
+            assertThat(clients.getLast().call("WAIT", "2", "200"))
+                    .as("one node is away")
+                    .isEqualTo(":1");
 
             // Otherwise clients would close the connection and send the command again.
             cluster.stop("b");

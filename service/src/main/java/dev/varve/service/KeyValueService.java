@@ -5,6 +5,7 @@ import dev.varve.commands.CommandCallback;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Condition;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Transaction;
 import dev.varve.commands.users.Right;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +28,7 @@ public final class KeyValueService {
 
     private final ServedStore served;
     private final ReadPool pool;
+    private final SizeLimits limits;
 
     /**
      * A service on a store.
@@ -35,6 +38,7 @@ public final class KeyValueService {
     public KeyValueService(ServedStore served, ReadPool pool) {
         this.served = served;
         this.pool = pool;
+        this.limits = SizeLimits.of(served.store().options());
     }
 
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
@@ -68,6 +72,7 @@ public final class KeyValueService {
                 outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
                 return;
             }
+            limits.check(command);
         } catch (ServiceException e) { // Such as a secret that has just expired.
             outcome.failed(e);
             return;
@@ -120,6 +125,7 @@ public final class KeyValueService {
                 outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
                 return;
             }
+            limits.check(command);
         } catch (ServiceException e) { // Such as a secret that has just expired.
             outcome.failed(e);
             return;
@@ -165,13 +171,13 @@ public final class KeyValueService {
     // ---- Reads ----
 
     /** Reads several keys at one moment. The caller needs the right to read each of them. */
-    public void states(Caller caller, List<byte[]> keys, ReadTerms terms, StatesReader reader) {
+    public void states(Caller caller, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
         try {
             Store store = served.store();
             whenCurrent(store, terms, reader, lag -> {
                 Caller now = caller.current();
-                keys.forEach(key -> now.require(Permission.READ, key));
-                new StatesRead(store, pool, keys, reader).begin();
+                reads.forEach(read -> now.require(Permission.READ, read.key()));
+                new StatesRead(store, pool, reads, terms, reader).begin();
             });
         } catch (StoreException e) { // Such as a store that another one replaces.
             reader.failed(ServiceException.of(e));
@@ -234,9 +240,14 @@ public final class KeyValueService {
                         }));
     }
 
-    /** Returns a cursor for the keys that follow this one. All nodes know it for some minutes, while this one runs. */
-    public long cursor(byte[] key) {
-        return served.cursors().give(key);
+    /**
+     * Returns a cursor for the keys that follow this one. All nodes know it for some minutes, while this one runs.
+     *
+     * @param former the cursor with which the scan has come so far, or 0
+     * @param key null if the scan is complete; the cursor is 0 then
+     */
+    public long cursor(Caller caller, long former, byte @Nullable [] key) {
+        return served.cursors().advance(caller.name(), former, key);
     }
 
     private void keys(Caller caller, byte[] prefix, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
@@ -244,16 +255,38 @@ public final class KeyValueService {
             Store store = served.store();
             whenCurrent(store, terms, reader, lag -> {
                 User user = caller.current().user();
-                pool.run(reader, () -> {
-                    try (ReadableKeys keys = new ReadableKeys(served, store, user, prefix, after)) {
-                        return reader.keys(keys);
-                    }
-                });
+                ReadableKeys keys = new ReadableKeys(served, store, user, prefix, after);
+                pool.run(
+                        reader,
+                        new KeysRead(
+                                keys, terms, reader, store.state().environment().ticker()::nanos));
             });
         } catch (StoreException e) { // Such as a store that another one replaces.
             reader.failed(ServiceException.of(e));
         } catch (ServiceException e) {
             reader.failed(e);
+        }
+    }
+
+    /**
+     * Counts the other nodes that have every write that was answered before this call.
+     *
+     * @param wanted the count is reported as soon as it reaches this number, else when the wait is over
+     * @param counted receives the count, on the thread of the request
+     */
+    public void replicas(int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
+        try {
+            Store store = served.store();
+            whenCurrent(store, terms, request, lag -> {
+                Executor suspended = request.suspend();
+                served.countApplied(
+                        store.revision(),
+                        wanted,
+                        waitUntilNanos,
+                        count -> suspended.execute(() -> counted.accept(count)));
+            });
+        } catch (StoreException e) { // Such as a store that another one replaces.
+            request.failed(ServiceException.of(e));
         }
     }
 
@@ -264,9 +297,13 @@ public final class KeyValueService {
 
     /** Returns an upper limit of the number of keys; 0 if the caller may not read all of them. */
     public long keysAtMost(Caller caller) {
-        return caller.user().may(Right.Kind.READ, KeyRange.all())
-                ? served.store().stats().entries()
-                : 0;
+        try {
+            return caller.user().may(Right.Kind.READ, KeyRange.all())
+                    ? served.store().stats().entries()
+                    : 0;
+        } catch (StoreException e) { // Such as a store that another one replaces.
+            throw ServiceException.of(e);
+        }
     }
 
     private void read(Caller caller, byte[] key, ReadTerms terms, ValueReader reader, boolean lengthOnly) {

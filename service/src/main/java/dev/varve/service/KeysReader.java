@@ -1,15 +1,19 @@
 package dev.varve.service;
 
-import java.util.Iterator;
-
-/** Receives keys without their values. */
+/** Receives keys without their values, on threads that may wait for the disk, one thread at a time. */
 public interface KeysReader extends ReadRequest {
 
     /**
-     * Takes as many keys as it needs. Called on a thread that may wait for the disk.
+     * Receives the next key. Keys come in order, as of one revision for each right of the caller.
      *
-     * @param keys in order, as of one revision for each right of the caller. May throw a {@link ServiceException}
+     * @return false if the reader does not take this key, and wants no more
+     */
+    boolean key(byte[] key);
+
+    /**
+     * There are no more keys, or the reader wants no more.
+     *
      * @return the next step, which runs on the thread of the request
      */
-    Runnable keys(Iterator<byte[]> keys);
+    Runnable end();
 }

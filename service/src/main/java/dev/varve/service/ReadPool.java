@@ -3,6 +3,7 @@ package dev.varve.service;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs what may wait for the disk, away from the event loops. New work is refused when much is waiting already; work
@@ -54,26 +55,33 @@ public final class ReadPool {
     /** A step of a request that may wait for the disk. */
     interface Step {
 
-        /** Returns the next step, for the thread of the request. */
+        /** Returns the next step, for the thread of the request; null to run again after other work. */
+        @Nullable
         Runnable run();
     }
 
     /** Runs a step of a request, and then the next one on the thread of the request. A failure ends the request. */
     void run(ReadRequest request, Step step) {
         Executor suspended = request.suspend();
-        boolean begun = begin(() -> {
-            Runnable next;
-            try {
-                next = step.run();
-            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
-                ServiceException failure = ServiceException.ofRead(e);
-                next = () -> request.failed(failure);
-            }
-            suspended.execute(next);
-        });
-        if (!begun) {
+        if (!begin(() -> run(request, step, suspended))) {
             suspended.execute(() -> request.failed(
                     new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk")));
+        }
+    }
+
+    private void run(ReadRequest request, Step step, Executor suspended) {
+        Runnable next;
+        try {
+            next = step.run();
+        } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+            ServiceException failure = ServiceException.ofRead(e);
+            next = () -> request.failed(failure);
+        }
+        if (next != null) {
+            suspended.execute(next);
+        } else if (!goOn(() -> run(request, step, suspended))) {
+            suspended.execute(() ->
+                    request.failed(new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping")));
         }
     }
 

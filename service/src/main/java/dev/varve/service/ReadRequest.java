@@ -16,7 +16,11 @@ public interface ReadRequest {
      */
     Executor suspend();
 
-    /** How many bytes to reserve before a value of this length is read; 0 for a small one. From any thread. */
+    /**
+     * How many bytes to reserve before values of this length are read; 0 for small ones. From any thread.
+     *
+     * @throws ServiceException if the front end can never send so much in one answer
+     */
     long memoryFor(int valueBytes);
 
     /** Releases the memory that this request holds, and goes on when so many bytes are reserved for it. */

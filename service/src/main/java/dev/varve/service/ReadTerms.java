@@ -15,4 +15,14 @@ public record ReadTerms(
         Consistency consistency,
         @Nullable RevisionToken least,
         @Nullable RevisionToken known,
-        long deadlineNanos) {}
+        long deadlineNanos) {
+
+    /** Ends a long read whose deadline has passed. */
+    void requireTime(long nowNanos) {
+        if (nowNanos - deadlineNanos > 0) {
+            throw new ServiceException(
+                    ServiceException.Kind.OVERLOADED,
+                    "the read did not end before its deadline (--request-timeout); ask for less at a time");
+        }
+    }
+}

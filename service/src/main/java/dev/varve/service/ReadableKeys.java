@@ -37,9 +37,12 @@ final class ReadableKeys implements Iterator<byte[]>, AutoCloseable {
     private static List<byte[]> prefixes(User user, byte[] within) {
         TreeSet<byte[]> all = new TreeSet<>(Arrays::compareUnsigned);
         for (Right right : user.rights()) {
-            if (user.has(Right.Kind.ADMIN) || beginsWith(within, right.prefix())) {
+            if (right.kind() == Right.Kind.MONITOR) {
+                continue;
+            }
+            if (beginsWith(within, right.prefix())) {
                 all.add(within);
-            } else if (right.kind().hasPrefix() && beginsWith(right.prefix(), within)) {
+            } else if (beginsWith(right.prefix(), within)) {
                 all.add(right.prefix());
             }
         }

@@ -1,8 +1,10 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
@@ -12,26 +14,39 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A read of several keys as of one revision. */
+/** A read of several keys as of one revision. It reads only the values that are asked for, and only with memory. */
 final class StatesRead {
+
+    /** More keys would keep the thread of the request from other requests. */
+    private static final int KEYS_AT_ONCE_MAX = 1000;
+
+    /** What an answer takes for a value besides its bytes. */
+    private static final int VALUE_BYTES = 16;
+
+    private static final byte[] NOT_READ = {};
 
     private final Store store;
     private final ReadPool pool;
-    private final List<byte[]> keys;
+    private final List<Operation.Get> reads;
+    private final ReadTerms terms;
     private final StatesReader reader;
 
-    StatesRead(Store store, ReadPool pool, List<byte[]> keys, StatesReader reader) {
+    /** The memory that the reader has reserved for the values. */
+    private long reservedBytes;
+
+    StatesRead(Store store, ReadPool pool, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
         this.store = store;
         this.pool = pool;
-        this.keys = keys;
+        this.reads = reads;
+        this.terms = terms;
         this.reader = reader;
     }
 
     /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
     void begin() {
-        List<@Nullable KeyState> found = fromMemory();
+        List<@Nullable KeyState> found = reads.size() > KEYS_AT_ONCE_MAX ? null : fromMemory();
         if (found == null) {
-            readCold();
+            pool.run(reader, this::reserve);
         } else {
             reader.states(found);
         }
@@ -40,52 +55,105 @@ final class StatesRead {
     /** Returns null if a value needs the disk or much memory, or if a write came in between. */
     private @Nullable List<@Nullable KeyState> fromMemory() {
         long revision = store.revision();
-        List<@Nullable KeyState> states = new ArrayList<>(keys.size());
+        List<@Nullable KeyState> states = new ArrayList<>(reads.size());
         long bytes = 0;
-        for (byte[] key : keys) {
-            Lookup lookup;
-            try {
-                lookup = store.lookup(key);
-            } catch (StoreException e) {
-                if (e.kind() == StoreException.Kind.CORRUPTION) {
-                    return null; // The other way reports it.
+        try {
+            for (Operation.Get read : reads) {
+                KeyState state;
+                if (read.returnsValue()) {
+                    Lookup lookup = store.lookup(read.key());
+                    state = state(lookup);
+                    bytes += bytes(read, state);
+                    if (lookup.state() == Lookup.State.COLD || memoryFor(bytes) > 0) {
+                        return null;
+                    }
+                } else {
+                    KeyVersion version = store.lookupKeyVersion(read.key()).orElse(null);
+                    if (version == null) {
+                        return null;
+                    }
+                    state = state(version);
                 }
-                throw e;
+                states.add(state);
             }
-            Entry entry = lookup.entry();
-            bytes += entry == null ? 0 : entry.value().length;
-            if (lookup.state() == Lookup.State.COLD || reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE)) > 0) {
-                return null;
+        } catch (StoreException e) {
+            if (e.kind() == StoreException.Kind.CORRUPTION) {
+                return null; // The other way reports it.
             }
-            states.add(entry == null ? null : new KeyState(entry.value(), entry.revision(), lookup.deadlineMicros()));
+            throw e;
         }
-        return keys.size() == 1 || store.revision() == revision ? states : null;
+        return reads.size() == 1 || store.revision() == revision ? states : null;
     }
 
-    private void readCold() {
-        pool.run(reader, () -> {
-            long bytes = 0;
-            for (byte[] key : keys) {
-                bytes += store.valueLength(key);
-            }
-            long memory = reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
-            return memory == 0 ? read() : () -> reader.withMemory(memory, () -> pool.run(reader, this::read));
+    /** Finds out from the index how much memory the values need; returns the next step. */
+    private Runnable reserve() {
+        long bytes = 0;
+        for (Operation.Get read : reads) {
+            requireTime();
+            bytes += read.returnsValue() ? VALUE_BYTES + store.valueLength(read.key()) : 0;
+        }
+        return memoryFor(bytes) <= reservedBytes ? read() : withMemory(bytes);
+    }
+
+    private Runnable withMemory(long bytes) {
+        long memory = memoryFor(bytes);
+        return () -> reader.withMemory(memory, () -> {
+            reservedBytes = memory;
+            pool.run(reader, this::read);
         });
     }
 
     /** Reads all keys from one snapshot; returns the next step. */
     private Runnable read() {
-        List<@Nullable KeyState> states = new ArrayList<>(keys.size());
-        try (Snapshot snapshot = store.snapshot()) {
-            for (byte[] key : keys) {
-                try (Cursor cursor = snapshot.range(KeyRange.closed(key, key), Order.ASCENDING)) {
-                    states.add(
-                            cursor.next()
-                                    ? new KeyState(cursor.value(), cursor.revision(), cursor.deadlineMicros())
-                                    : null);
+        List<@Nullable KeyState> states = new ArrayList<>(reads.size());
+        long bytes = 0;
+        try (Snapshot snapshot = reads.size() == 1 ? null : store.snapshot()) {
+            for (Operation.Get read : reads) {
+                requireTime();
+                KeyState state = snapshot == null ? newest(read) : state(snapshot, read);
+                bytes += bytes(read, state);
+                if (memoryFor(bytes) > reservedBytes) { // A value has grown meanwhile.
+                    return () -> pool.run(reader, this::reserve);
                 }
+                states.add(state);
             }
         }
         return () -> reader.states(states);
+    }
+
+    private @Nullable KeyState newest(Operation.Get read) {
+        return read.returnsValue() ? state(store.find(read.key())) : state(store.keyVersion(read.key()));
+    }
+
+    private static @Nullable KeyState state(Snapshot snapshot, Operation.Get read) {
+        KeyRange key = KeyRange.closed(read.key(), read.key());
+        try (Cursor cursor =
+                read.returnsValue() ? snapshot.range(key, Order.ASCENDING) : snapshot.keys(key, Order.ASCENDING)) {
+            return cursor.next()
+                    ? new KeyState(
+                            read.returnsValue() ? cursor.value() : NOT_READ, cursor.revision(), cursor.deadlineMicros())
+                    : null;
+        }
+    }
+
+    private static @Nullable KeyState state(Lookup lookup) {
+        Entry entry = lookup.entry();
+        return entry == null ? null : new KeyState(entry.value(), entry.revision(), lookup.deadlineMicros());
+    }
+
+    private static @Nullable KeyState state(KeyVersion version) {
+        return version.revision() == 0 ? null : new KeyState(NOT_READ, version.revision(), version.deadlineMicros());
+    }
+
+    private static long bytes(Operation.Get read, @Nullable KeyState state) {
+        return read.returnsValue() ? VALUE_BYTES + (state == null ? 0 : state.value().length) : 0;
+    }
+
+    private long memoryFor(long bytes) {
+        return reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
+    }
+
+    private void requireTime() {
+        terms.requireTime(store.state().environment().ticker().nanos());
     }
 }

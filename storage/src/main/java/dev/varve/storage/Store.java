@@ -268,7 +268,7 @@ public class Store implements AutoCloseable {
         return reader.lookup(key, false);
     }
 
-    /** Like {@link #find}, but never waits for the disk. */
+    /** Like {@link #find}, but never waits for the disk. A value of more than 64 KiB is always {@link Lookup#COLD}. */
     public Lookup lookup(byte[] key) {
         return reader.lookup(key, true);
     }

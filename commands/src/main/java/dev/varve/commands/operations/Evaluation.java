@@ -1,5 +1,6 @@
 package dev.varve.commands.operations;
 
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,10 +16,27 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Evaluation {
 
+    /** The operations of one write may copy so many times the limit of its values, as repeated appends do. */
+    private static final int COPIES_MAX = 32;
+
+    /** What a result takes in a message besides its value. */
+    private static final int RESULT_BYTES = 14;
+
+    /** Lets the largest value be the result of one of several operations. */
+    private static final int RESULTS_MARGIN_BYTES = 1 << 20;
+
     private final Map<byte[], Key> keys = new TreeMap<>(Arrays::compareUnsigned);
     private final Times times;
-    private final int valueBytesMax;
+    private final ValueLimits limits;
     private boolean deletesAll;
+
+    /** The size of the values that the operations have set, and not replaced or deleted since. */
+    private long writtenBytes;
+
+    private long copiedBytes;
+
+    /** Keeps the work of many deletions of all keys linear. */
+    private final List<Key> setSinceDeleteAll = new ArrayList<>();
 
     /**
      * A changed key.
@@ -39,7 +57,28 @@ public final class Evaluation {
      * @param deletesAll whether all keys are deleted before the changes are made
      * @param changes the changed keys, each once
      */
-    public record Outcome(List<Result> results, boolean deletesAll, List<Change> changes) {}
+    public record Outcome(List<Result> results, boolean deletesAll, List<Change> changes) {
+
+        /** Returns the size of the values in the results. */
+        public long resultBytes() {
+            long bytes = 0;
+            for (Result result : results) {
+                byte[] value = result.value();
+                bytes += value == null ? 0 : value.length;
+            }
+            return bytes;
+        }
+
+        /** Returns the size of the new values. */
+        public long writtenBytes() {
+            long bytes = 0;
+            for (Change change : changes) {
+                StoredValue now = change.now();
+                bytes += now == null ? 0 : now.bytes().length;
+            }
+            return bytes;
+        }
+    }
 
     private static final class Key {
         final @Nullable StoredValue before;
@@ -53,23 +92,23 @@ public final class Evaluation {
         }
     }
 
-    private Evaluation(Times times, int valueBytesMax) {
+    private Evaluation(Times times, ValueLimits limits) {
         this.times = times;
-        this.valueBytesMax = valueBytesMax;
+        this.limits = limits;
     }
 
     /**
      * Carries out operations.
      *
      * @param present returns the state of a key, or null if it does not exist. Called once for each key
-     * @param valueBytesMax the maximum size of a value
+     * @throws StoreException if the operations write, copy or return too many bytes
      */
     public static Outcome run(
             List<Operation> operations,
             Function<byte[], @Nullable StoredValue> present,
             Times times,
-            int valueBytesMax) {
-        Evaluation state = new Evaluation(times, valueBytesMax);
+            ValueLimits limits) {
+        Evaluation state = new Evaluation(times, limits);
         for (Operation operation : operations) {
             for (byte[] key : operation.keys()) {
                 if (!state.keys.containsKey(key)) {
@@ -81,12 +120,16 @@ public final class Evaluation {
         for (Operation operation : operations) {
             results.add(operation.apply(state));
         }
-        return new Outcome(results, state.deletesAll, state.changes());
+        Outcome outcome = new Outcome(results, state.deletesAll, state.changes());
+        long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
+        limits.check("return", outcome.resultBytes() + overhead);
+        return outcome;
     }
 
     /** Carries out operations that name no key. Returns their results. */
     public static List<Result> run(List<Operation> operations) {
-        return run(operations, key -> null, new Times(0, 0), 0).results();
+        return run(operations, key -> null, new Times(0, 0), new ValueLimits(0, Integer.MAX_VALUE))
+                .results();
     }
 
     @SuppressWarnings("ReferenceEquality") // The same value, written again, is a change.
@@ -108,7 +151,20 @@ public final class Evaluation {
     }
 
     int valueBytesMax() {
-        return valueBytesMax;
+        return limits.valueBytesMax();
+    }
+
+    /** Copies a value into an array of another length. */
+    byte[] copy(byte[] value, int length) {
+        copiedBytes += length;
+        if (copiedBytes > (long) COPIES_MAX * limits.writeBytesMax()) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write changes large values too often: it would copy more than " + COPIES_MAX
+                            + " times the limit of " + limits.writeBytesMax()
+                            + " bytes (--max-batch-bytes); send it in parts");
+        }
+        return Arrays.copyOf(value, length);
     }
 
     @Nullable
@@ -127,16 +183,28 @@ public final class Evaluation {
         StoredValue present = changed.now;
         boolean keeps = present != null && present.deadlineMicros() == deadlineMicros;
         boolean passed = deadlineMicros != 0 && deadlineMicros <= times.clusterMicros();
-        changed.now = passed && !keeps ? null : new StoredValue(value, deadlineMicros);
+        set(changed, passed && !keeps ? null : new StoredValue(value, deadlineMicros));
+        if (deletesAll) {
+            setSinceDeleteAll.add(changed);
+        }
     }
 
     void delete(byte[] key) {
-        known(key).now = null;
+        set(known(key), null);
     }
 
     void deleteAll() {
+        (deletesAll ? setSinceDeleteAll : keys.values()).forEach(key -> set(key, null));
+        setSinceDeleteAll.clear();
         deletesAll = true;
-        keys.values().forEach(key -> key.now = null);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // As in changes().
+    private void set(Key key, @Nullable StoredValue now) {
+        writtenBytes -= key.now == null || key.now == key.before ? 0 : key.now.bytes().length;
+        writtenBytes += now == null ? 0 : now.bytes().length;
+        key.now = now;
+        limits.check("store", writtenBytes);
     }
 
     private Key known(byte[] key) {

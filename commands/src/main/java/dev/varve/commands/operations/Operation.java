@@ -18,6 +18,16 @@ public sealed interface Operation {
         return keys();
     }
 
+    /** Returns the keys whose values the operation needs. Of the others it needs only existence and deadline. */
+    default List<byte[]> keysWithValue() {
+        return keys();
+    }
+
+    /** Returns whether the result can contain a stored value. */
+    default boolean returnsValue() {
+        return false;
+    }
+
     /** Carries the operation out on the state that the operations before it leave. */
     Result apply(Evaluation state);
 
@@ -37,17 +47,39 @@ public sealed interface Operation {
         }
     }
 
-    /** Reads a key. The number is its deadline in cluster time, 0 for none. */
-    record Get(byte[] key) implements OnKey {
+    /**
+     * Reads a key. The number is its deadline in cluster time, 0 for none.
+     *
+     * @param returnsValue if false, the result of a key that exists has an empty value
+     */
+    record Get(byte[] key, boolean returnsValue) implements OnKey {
+
+        /** Reads a key with its value. */
+        public Get(byte[] key) {
+            this(key, true);
+        }
+
+        /** Reads only whether a key exists, and its deadline. */
+        public static Get withoutValue(byte[] key) {
+            return new Get(key, false);
+        }
+
         @Override
         public List<byte[]> changedKeys() {
             return List.of();
         }
 
         @Override
+        public List<byte[]> keysWithValue() {
+            return returnsValue ? keys() : List.of();
+        }
+
+        @Override
         public Result apply(Evaluation state) {
             StoredValue present = state.get(key);
-            return present == null ? Result.of(0) : new Result(null, present.deadlineMicros(), present.bytes());
+            return present == null
+                    ? Result.of(0)
+                    : new Result(null, present.deadlineMicros(), returnsValue ? present.bytes() : StoredValue.NOT_READ);
         }
     }
 
@@ -94,6 +126,16 @@ public sealed interface Operation {
         }
 
         @Override
+        public List<byte[]> keysWithValue() {
+            return returnsOld || only == Only.EQUAL ? keys() : List.of();
+        }
+
+        @Override
+        public boolean returnsValue() {
+            return returnsOld;
+        }
+
+        @Override
         public Result apply(Evaluation state) {
             StoredValue present = state.get(key);
             boolean holds = only.holds(present, expected);
@@ -115,6 +157,11 @@ public sealed interface Operation {
      * @param values as many as keys. If a key is repeated, its last value counts
      */
     record SetAllIfAbsent(List<byte[]> keys, List<byte[]> values) implements Operation {
+        @Override
+        public List<byte[]> keysWithValue() {
+            return List.of();
+        }
+
         @Override
         public Result apply(Evaluation state) {
             for (byte[] key : keys) {
@@ -173,7 +220,7 @@ public sealed interface Operation {
             if (offset > state.valueBytesMax() - bytes.length) {
                 return Result.of(Failure.TOO_LARGE);
             }
-            byte[] changed = Arrays.copyOf(old, Math.max(old.length, (int) offset + bytes.length));
+            byte[] changed = state.copy(old, Math.max(old.length, (int) offset + bytes.length));
             System.arraycopy(bytes, 0, changed, (int) offset, bytes.length);
             state.put(key, changed, present == null ? 0 : present.deadlineMicros());
             return Result.of(changed.length);
@@ -219,11 +266,23 @@ public sealed interface Operation {
     }
 
     /**
-     * Deletes a key. The number is 1 if it existed. The value is the deleted one.
+     * Deletes a key. The number is 1 if it existed.
      *
      * @param expected the key is deleted only if it has this value; null for any
+     * @param returnsValue whether the result has the deleted value
      */
-    record Delete(byte[] key, byte @Nullable [] expected) implements OnKey {
+    record Delete(byte[] key, byte @Nullable [] expected, boolean returnsValue) implements OnKey {
+
+        /** Deletes a key without returning its value. */
+        public Delete(byte[] key, byte @Nullable [] expected) {
+            this(key, expected, false);
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return returnsValue || expected != null ? keys() : List.of();
+        }
+
         @Override
         public Result apply(Evaluation state) {
             StoredValue present = state.get(key);
@@ -231,7 +290,7 @@ public sealed interface Operation {
                 return Result.of(false);
             }
             state.delete(key);
-            return new Result(null, 1, present.bytes());
+            return new Result(null, 1, returnsValue ? present.bytes() : null);
         }
     }
 
@@ -317,6 +376,11 @@ public sealed interface Operation {
         @Override
         public List<byte[]> changedKeys() {
             return moves ? keys() : List.of(to);
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return List.of(from);
         }
 
         @Override

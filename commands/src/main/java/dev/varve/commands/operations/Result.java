@@ -23,7 +23,12 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
         /** The key to rename does not exist. */
         NO_SUCH_KEY(4),
         /** The new value would exceed the maximum size of values. */
-        TOO_LARGE(5);
+        TOO_LARGE(5),
+        /**
+         * The results of a transaction exceed {@link Transaction#resultBytesMax}, so none of its operations has taken
+         * effect. This is its only result, and the number is the size that the results would have had.
+         */
+        RESULTS_TOO_LARGE(6);
 
         private final int number;
 

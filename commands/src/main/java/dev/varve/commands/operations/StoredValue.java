@@ -11,6 +11,14 @@ import org.jspecify.annotations.Nullable;
  */
 public record StoredValue(byte[] bytes, long deadlineMicros) {
 
+    /** Stands for bytes that nobody needs. */
+    static final byte[] NOT_READ = {};
+
+    /** Returns a key that exists, and whose bytes nobody needs. */
+    public static StoredValue withoutBytes(long deadlineMicros) {
+        return new StoredValue(NOT_READ, deadlineMicros);
+    }
+
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof StoredValue value

@@ -17,10 +17,23 @@ public final class Transaction {
     private static final int OPERATION_BYTES = 64;
 
     private final List<Operation> operations;
+    private final int resultBytesMax;
     private @Nullable List<Result> results;
 
+    /** Creates a transaction whose sender has memory for any results. */
     public Transaction(List<Operation> operations) {
+        this(operations, Integer.MAX_VALUE);
+    }
+
+    /** Creates a transaction whose sender has memory for so many bytes of results. */
+    public Transaction(List<Operation> operations, int resultBytesMax) {
         this.operations = List.copyOf(operations);
+        this.resultBytesMax = resultBytesMax;
+    }
+
+    /** The maximum size of the values in the results; see {@link Result.Failure#RESULTS_TOO_LARGE}. */
+    public int resultBytesMax() {
+        return resultBytesMax;
     }
 
     /** The operations, in their order. */
@@ -39,6 +52,13 @@ public final class Transaction {
     public Collection<byte[]> changedKeys() {
         List<byte[]> keys = new ArrayList<>();
         operations.forEach(operation -> keys.addAll(operation.changedKeys()));
+        return keys;
+    }
+
+    /** Returns the keys whose values the operations need. */
+    public Collection<byte[]> keysWithValue() {
+        List<byte[]> keys = new ArrayList<>();
+        operations.forEach(operation -> keys.addAll(operation.keysWithValue()));
         return keys;
     }
 
@@ -71,7 +91,7 @@ public final class Transaction {
     }
 
     /** Sets the results. Called before the answer. */
-    public void setResults(List<Result> found) {
+    public void setResults(@Nullable List<Result> found) {
         results = found;
     }
 }

@@ -34,7 +34,11 @@ class EvaluationTest {
     }
 
     private Evaluation.Outcome run(Operation... operations) {
-        return Evaluation.run(List.of(operations), key -> store.get(text(key)), NOW, VALUE_BYTES_MAX);
+        return Evaluation.run(
+                List.of(operations),
+                key -> store.get(text(key)),
+                NOW,
+                new ValueLimits(VALUE_BYTES_MAX, 4 * VALUE_BYTES_MAX));
     }
 
     /** Returns the changes as text: {@code value@deadline}, or {@code deleted}. */

@@ -114,7 +114,7 @@ public final class CommandRouter {
         /** Decides the command on this node. */
         void decide(Command command, CommandCallback callback);
 
-        /** Forwards the command to the leader. */
+        /** Forwards the command to the leader. If this throws, nothing was sent. */
         void forward(String leader, Command command, int timeoutMillis, Arrival arrival);
 
         /** Runs a task after a delay. */
@@ -380,7 +380,11 @@ public final class CommandRouter {
             lock.unlock();
         }
         for (Routed next = nextForHere(); next != null; next = nextForHere()) {
-            ways.decide(next.command, next);
+            try {
+                ways.decide(next.command, next);
+            } catch (RuntimeException | Error e) { // Routing must go on, or every later command would wait for ever.
+                next.end(new StoreException(Kind.OUTCOME_UNKNOWN, "the write failed unexpectedly: " + e, e));
+            }
             parked.decrementAndGet();
         }
     }
@@ -452,7 +456,17 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private void send(@Nullable String leader, Routed next) {
         long leftMillis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(next.deadlineNanos - ticker.nanos()));
-        ways.forward(String.valueOf(leader), next.command, (int) Math.min(leftMillis, Integer.MAX_VALUE), next);
+        try {
+            ways.forward(String.valueOf(leader), next.command, (int) Math.min(leftMillis, Integer.MAX_VALUE), next);
+        } catch (RuntimeException | Error e) { // As in route(). Its callback must not run under the lock.
+            StoreException failure = e instanceof StoreException known
+                    ? known
+                    : new StoreException(
+                            Kind.INVALID_ARGUMENT,
+                            "the write cannot be sent to the leader: " + e + "; nothing was written",
+                            e);
+            ways.later(() -> next.answered(new CommandCodec.Answer.Failed(failure)), 0);
+        }
     }
 
     private void failExpired() {

@@ -7,6 +7,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.StateReader;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
@@ -38,6 +39,9 @@ import org.slf4j.LoggerFactory;
 public final class ReplicatedStore {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicatedStore.class);
+
+    /** A forwarded command may have so many bytes more than twice the largest write. Every node takes such frames. */
+    private static final int FORWARD_MARGIN_BYTES = 4 << 20;
 
     private final Store store;
     private final ReplicaNode replica;
@@ -143,6 +147,13 @@ public final class ReplicatedStore {
         @Override
         public void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
             byte[] body = CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command));
+            long bytesMax = 2L * ValueLimits.of(store.options()).writeBytesMax() + FORWARD_MARGIN_BYTES;
+            if (body.length > bytesMax) { // Sending it again would not help.
+                throw new StoreException(
+                        StoreException.Kind.TOO_LARGE,
+                        "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
+                                + "; send it in parts, or raise --max-batch-bytes");
+            }
             transport.call(to, MessageIds.FORWARD, body, timeoutMillis, new CallCallback() {
                 @Override
                 public void answered(byte[] answer) {

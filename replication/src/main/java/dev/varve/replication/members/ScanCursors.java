@@ -3,8 +3,15 @@ package dev.varve.replication.members;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedMap;
+import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
@@ -12,8 +19,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The positions of unfinished scans. A cursor is a number, which has no room for a key. So the node that gives a cursor
- * remembers the key, for {@value #MINUTES} minutes and at most {@value #CURSORS_MAX} of them. Other nodes ask it.
- * Thread-safe.
+ * remembers the key for {@value #MINUTES} minutes. Other nodes ask it. Thread-safe.
+ *
+ * <p>When the memory for cursors is full, those go first from which their scan has continued. So a scan of any length
+ * needs one place. If there are none, the oldest cursor of the user with the most memory goes.
  *
  * <p>The upper half of a cursor is a hash of the member that gave it, the lower half a number that each new cursor
  * raises. The hash is short: some clients keep a cursor as a floating-point number of 53 bits.
@@ -21,11 +30,25 @@ import org.jspecify.annotations.Nullable;
 public final class ScanCursors {
 
     private static final int MINUTES = 10;
-    private static final int CURSORS_MAX = 10_000;
+    private static final int BYTES_MAX = 4 << 20;
+
+    /** The memory of a cursor besides its key. */
+    private static final int CURSOR_BYTES = 200;
+
     private static final long MAX_AGE_NANOS = TimeUnit.MINUTES.toNanos(MINUTES);
     private static final int HASH_MASK = (1 << 21) - 1;
 
-    private record Position(byte[] key, long givenNanos) {}
+    private record Position(String user, byte[] key, long givenNanos) {
+        int bytes() {
+            return CURSOR_BYTES + key.length;
+        }
+    }
+
+    /** The cursors of one user from which no scan has continued yet, oldest first. */
+    private static final class Open {
+        final SequencedSet<Long> cursors = new LinkedHashSet<>();
+        long bytes;
+    }
 
     /** Asks the other members for keys. */
     @FunctionalInterface
@@ -47,6 +70,14 @@ public final class ScanCursors {
     /** Oldest first. */
     private final SequencedMap<Long, Position> positions = new LinkedHashMap<>();
 
+    /** The cursors from which their scan has continued, oldest first. A client may use one again. */
+    private final SequencedSet<Long> passed = new LinkedHashSet<>();
+
+    /** By the name of the user. */
+    private final Map<String, Open> open = new HashMap<>();
+
+    private long bytes;
+
     /** Starts anywhere, so that a restarted node does not take an old cursor for one of its own. */
     private int last;
 
@@ -65,18 +96,61 @@ public final class ScanCursors {
         return (int) crc.getValue() & HASH_MASK;
     }
 
-    /** Returns a cursor for a scan that continues behind a key. It is not 0. */
-    public synchronized long give(byte[] key) {
+    /**
+     * Returns the next cursor of a scan.
+     *
+     * @param former the cursor with which the scan has come so far; 0 at its start
+     * @param key the scan continues after this key; null if it is complete
+     * @return 0 if and only if the scan is complete
+     */
+    public synchronized long advance(String user, long former, byte @Nullable [] key) {
+        Position left = positions.get(former);
+        if (left != null && left.user.equals(user) && close(former, left)) {
+            passed.add(former);
+        }
+        if (key == null) {
+            return 0;
+        }
         long now = ticker.nanos();
-        while (!positions.isEmpty()
-                && (positions.size() >= CURSORS_MAX
-                        || now - positions.firstEntry().getValue().givenNanos > MAX_AGE_NANOS)) {
-            positions.pollFirstEntry();
+        while (!positions.isEmpty() && now - positions.firstEntry().getValue().givenNanos > MAX_AGE_NANOS) {
+            forget(positions.firstEntry().getKey());
         }
         last = last == -1 ? 1 : last + 1;
         long cursor = ((long) giver << Integer.SIZE) | Integer.toUnsignedLong(last);
-        positions.put(cursor, new Position(key, now));
+        Position position = new Position(user, key, now);
+        positions.put(cursor, position);
+        bytes += position.bytes();
+        Open own = open.computeIfAbsent(user, name -> new Open());
+        own.cursors.add(cursor);
+        own.bytes += position.bytes();
+        while (bytes > BYTES_MAX) {
+            SequencedSet<Long> first = !passed.isEmpty()
+                    ? passed
+                    : Collections.max(open.values(), Comparator.comparingLong(each -> each.bytes)).cursors;
+            forget(first.getFirst());
+        }
         return cursor;
+    }
+
+    /** Takes a cursor from the open ones of its user. Returns false if it is not among them. */
+    private boolean close(long cursor, Position position) {
+        Open own = open.get(position.user);
+        if (own == null || !own.cursors.remove(cursor)) {
+            return false;
+        }
+        own.bytes -= position.bytes();
+        if (own.cursors.isEmpty()) {
+            open.remove(position.user);
+        }
+        return true;
+    }
+
+    private void forget(long cursor) {
+        Position position = Objects.requireNonNull(positions.remove(cursor));
+        bytes -= position.bytes();
+        if (!close(cursor, position)) {
+            passed.remove(cursor);
+        }
     }
 
     /** Returns the key behind which a scan continues, or null if this node did not give the cursor or forgot it. */

@@ -20,6 +20,9 @@ public final class BodyWriter {
     }
 
     BodyWriter u16(int value) {
+        if (value < 0 || value > 0xffff) {
+            throw new IllegalArgumentException("the number " + value + " is too large for its field of a message");
+        }
         room(2).putShort((short) value);
         return this;
     }

@@ -6,6 +6,7 @@ import dev.varve.commands.ComputedChange;
 import dev.varve.commands.Condition;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Transaction;
 import dev.varve.storage.KeyRange;
@@ -126,6 +127,9 @@ public final class CommandCodec {
         }
         Sender sender = forwarded.command().sender();
         out.text(sender.user()).i64(sender.usersRevision()).i64(sender.secretId());
+        if (transaction != null) {
+            OperationCodec.writeWishes(out, transaction);
+        }
         return out.bytes();
     }
 
@@ -152,6 +156,7 @@ public final class CommandCodec {
         }
         WriteBatch effects = new WriteBatch();
         List<ComputedChange> computed = new ArrayList<>();
+        List<Operation> operations = null;
         for (int left = in.i32(); left > 0; left--) {
             int kind = in.u8();
             switch (kind) {
@@ -161,14 +166,16 @@ public final class CommandCodec {
                 case INCREMENT -> computed.add(new ComputedChange.Increment(in.shortBytes(), in.i64()));
                 case EXPIRING_PUT ->
                     computed.add(new ComputedChange.ExpiringPut(in.shortBytes(), in.longBytes(), in.i64()));
-                case TRANSACTION ->
-                    computed.addAll(Command.transact(List.of(), new Transaction(OperationCodec.readOperations(in)))
-                            .computed());
+                case TRANSACTION -> operations = OperationCodec.readOperations(in);
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }
         RequestId request = request(in);
         Sender sender = new Sender(in.textOr(Sender.ANONYMOUS.user()), in.i64Or(0), in.i64Or(0));
+        if (operations != null) {
+            computed.addAll(Command.transact(List.of(), OperationCodec.readWishes(in, operations))
+                    .computed());
+        }
         return new Forwarded(timeoutMillis, new Command(conditions, effects, computed, request, sender, null));
     }
 

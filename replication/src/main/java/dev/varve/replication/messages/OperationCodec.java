@@ -3,9 +3,11 @@ package dev.varve.replication.messages;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Transaction;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -91,7 +93,7 @@ final class OperationCodec {
                         case WRITE_AT -> new Operation.WriteAt(in.shortBytes(), in.i64(), in.longBytes());
                         case ADD -> new Operation.Add(in.shortBytes(), in.i64());
                         case ADD_DECIMAL -> addDecimal(in);
-                        case DELETE -> new Operation.Delete(in.shortBytes(), optional(in));
+                        case DELETE -> new Operation.Delete(in.shortBytes(), optional(in), true);
                         case DELETE_ALL -> new Operation.DeleteAll();
                         case EXPIRE ->
                             new Operation.Expire(
@@ -104,6 +106,40 @@ final class OperationCodec {
                     });
         }
         return operations;
+    }
+
+    /**
+     * Writes what a transaction's sender wants of its results. This ends the message, so older nodes ignore it, and
+     * return all values.
+     */
+    static void writeWishes(BodyWriter out, Transaction transaction) {
+        BitSet withoutValue = new BitSet();
+        List<Operation> operations = transaction.operations();
+        for (int i = 0; i < operations.size(); i++) {
+            withoutValue.set(i, !operations.get(i).returnsValue());
+        }
+        out.i32(transaction.resultBytesMax()).longBytes(withoutValue.toByteArray());
+    }
+
+    /** Creates the transaction of some operations, with what {@link #writeWishes} has written, if it has. */
+    static Transaction readWishes(BodyReader in, List<Operation> operations) {
+        if (!in.hasMore()) {
+            return new Transaction(operations);
+        }
+        int resultBytesMax = in.i32();
+        BitSet withoutValue = BitSet.valueOf(in.longBytes());
+        List<Operation> wished = new ArrayList<>(operations.size());
+        for (Operation operation : operations) {
+            boolean returnsValue = !withoutValue.get(wished.size());
+            wished.add(
+                    switch (operation) {
+                        case Operation.Get get -> new Operation.Get(get.key(), returnsValue);
+                        case Operation.Delete delete ->
+                            new Operation.Delete(delete.key(), delete.expected(), returnsValue);
+                        default -> operation;
+                    });
+        }
+        return new Transaction(wished, resultBytesMax);
     }
 
     private static Operation setAllIfAbsent(BodyReader in) {

@@ -8,6 +8,7 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.group.Consistency;
 import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.group.ReplicatedStore;
+import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -48,6 +49,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,6 +73,7 @@ final class ClusterNode implements ServedStore {
     private final Store store;
     private final Executor blocking;
     private final RevisionWaits revisions;
+    private final AppliedQuestions applied;
     private final ReplicaNode replica;
     private final StateSender sender;
     private final StateFetcher fetcher;
@@ -151,6 +154,7 @@ final class ClusterNode implements ServedStore {
                 members::others,
                 revisions::await,
                 environment.ticker());
+        this.applied = new AppliedQuestions(transport, members::others, environment.ticker());
         this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
         this.repair =
                 new ReplicaRepair(store, replica, transport, members::otherVoters, rebuilding, environment.ticker());
@@ -403,6 +407,11 @@ final class ClusterNode implements ServedStore {
     @Override
     public void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         revisions.await(revision, deadlineNanos, callback);
+    }
+
+    @Override
+    public void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        applied.count(revision, wanted, deadlineNanos, callback);
     }
 
     @Override

@@ -36,6 +36,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -387,6 +388,11 @@ public final class RestartingNode implements ServedStore {
     @Override
     public void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         ifUsable(callback, () -> node.awaitRevision(revision, deadlineNanos, callback));
+    }
+
+    @Override
+    public void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        node.countApplied(revision, wanted, deadlineNanos, callback);
     }
 
     @Override

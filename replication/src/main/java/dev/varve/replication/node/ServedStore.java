@@ -16,6 +16,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,6 +122,15 @@ public interface ServedStore extends AutoCloseable {
      * @param callback receives null once it has, or why it had not before the deadline; must not block
      */
     void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /**
+     * Counts the other nodes that have applied a revision. Never blocks.
+     *
+     * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
+     */
+    default void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        callback.accept(0);
+    }
 
     /** Returns the positions of unfinished scans. It may be replaced later, so callers must not keep it. */
     ScanCursors cursors();

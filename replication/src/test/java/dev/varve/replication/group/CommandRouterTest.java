@@ -62,6 +62,7 @@ class CommandRouterTest {
 
         @Override
         public void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
+            CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command));
             sent.add(to + " " + new String(key(command.effects().mutations().getFirst()), UTF_8));
             names.add(command.request());
             arrivals.add(arrival);
@@ -124,6 +125,18 @@ class CommandRouterTest {
 
         assertThat(sent).containsExactly("n1 a");
         assertThat(told).containsExactly("a 3");
+    }
+
+    @Test
+    void aCommandThatCannotBeSentFailsAlone() {
+        leader = "n1";
+        String tooLong = "k".repeat(70_000);
+        submit(tooLong);
+        submit("a");
+        runDelayed();
+
+        assertThat(told).containsExactly(tooLong + " INVALID_ARGUMENT");
+        assertThat(sent).containsExactly("n1 a");
     }
 
     @Test

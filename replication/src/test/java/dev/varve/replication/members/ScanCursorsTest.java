@@ -13,7 +13,6 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -37,29 +36,54 @@ class ScanCursorsTest {
     }
 
     @Test
-    void aCursorIsKnownForTenMinutesWhileItIsAmongTheLatest() throws Exception {
+    void aCursorIsKnownForTenMinutes() throws Exception {
         ScanCursors cursors = new ScanCursors("a:1", simulated.environment(), NOBODY);
-        long first = cursors.give(KEY);
+        long first = cursors.advance("app", 0, KEY);
         assertThat(first).as("fits into a floating-point number").isBetween(1L, 1L << 53);
         assertThat(find(cursors, first)).isEqualTo(KEY);
 
-        List<Long> later = new ArrayList<>();
-        for (int i = 0; i < 10_000; i++) {
-            later.add(cursors.give(KEY));
-        }
-        assertThat(find(cursors, first)).as("more than ten thousand").isNull();
-        assertThat(find(cursors, later.getFirst())).isEqualTo(KEY);
-
         simulated.clock().advance(Duration.ofMinutes(10).plusSeconds(1));
-        assertThat(find(cursors, later.getLast())).as("too old").isNull();
+        assertThat(find(cursors, first)).as("too old").isNull();
+    }
+
+    @Test
+    void aLongScanPushesOutNoOtherScan() throws Exception {
+        ScanCursors cursors = new ScanCursors("a:1", simulated.environment(), NOBODY);
+        long paused = cursors.advance("app", 0, KEY);
+        long first = cursors.advance("app", 0, KEY);
+        long former = 0;
+        long present = first;
+        for (int i = 0; i < 100_000; i++) {
+            former = present;
+            present = cursors.advance("app", former, KEY);
+        }
+
+        assertThat(find(cursors, paused)).isEqualTo(KEY);
+        assertThat(find(cursors, former))
+                .as("a client may repeat its last call")
+                .isEqualTo(KEY);
+        assertThat(find(cursors, first)).as("the memory has a limit").isNull();
+    }
+
+    @Test
+    void aUserWhoAbandonsManyScansLosesOnlyTheirOwn() throws Exception {
+        ScanCursors cursors = new ScanCursors("a:1", simulated.environment(), NOBODY);
+        long other = cursors.advance("app", 0, KEY);
+        long first = cursors.advance("greedy", other, KEY);
+        for (int i = 0; i < 10_000; i++) {
+            cursors.advance("greedy", other, new byte[4096]);
+        }
+
+        assertThat(find(cursors, other)).isEqualTo(KEY);
+        assertThat(find(cursors, first)).isNull();
     }
 
     @Test
     void aRestartedNodeDoesNotTakeAnOldCursorForItsOwn() throws Exception {
-        long old = new ScanCursors("a:1", simulated.environment(), NOBODY).give(KEY);
+        long old = new ScanCursors("a:1", simulated.environment(), NOBODY).advance("app", 0, KEY);
         ScanCursors restarted =
                 new ScanCursors("a:1", simulated.with(simulated.files()).environment(), NOBODY);
-        restarted.give("other".getBytes(UTF_8));
+        restarted.advance("app", 0, "other".getBytes(UTF_8));
         assertThat(find(restarted, old)).isNull();
     }
 
@@ -100,7 +124,8 @@ class ScanCursorsTest {
             CursorQuestions others = new CursorQuestions(a, () -> members, statuses, Ticker.system());
             ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
             CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
-            asking.find(given.give(KEY), System.nanoTime() + TimeUnit.SECONDS.toNanos(30), found::complete);
+            asking.find(
+                    given.advance("app", 0, KEY), System.nanoTime() + TimeUnit.SECONDS.toNanos(30), found::complete);
             statuses.start(); // Only now b reports what it answers.
             try {
                 return found.get(30, TimeUnit.SECONDS);

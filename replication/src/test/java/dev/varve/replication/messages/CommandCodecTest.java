@@ -59,10 +59,12 @@ class CommandCodecTest {
                 new Operation.Add(key, Long.MIN_VALUE),
                 new Operation.AddDecimal(key, new BigDecimal("-12.5e3")),
                 new Operation.Delete(key, null),
+                new Operation.Delete(key, value, true),
+                Operation.Get.withoutValue(key),
                 new Operation.DeleteAll(),
                 new Operation.Expire(key, Expiry.at(7), Operation.Expire.Deadlines.EARLIER, value),
                 new Operation.Copy(key, value, true, false));
-        Command command = Command.transact(SampleCommand.ALL.conditions(), new Transaction(operations));
+        Command command = Command.transact(SampleCommand.ALL.conditions(), new Transaction(operations, 1000));
 
         Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)))
                 .command();

@@ -33,9 +33,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     /** The length of the longest counter. */
     private static final int COUNTER_BYTES_MAX = 20;
 
-    /** How many conditions a message between nodes can have. */
-    private static final int CONDITIONS_MAX = 65_535;
-
     private final KeyValueService service;
     private final SizeLimits limits;
     private final MemoryBudget memory;
@@ -111,8 +108,8 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     }
 
     private void condition(byte[] key, int valueBytes) {
-        if (++conditions > CONDITIONS_MAX) {
-            throw malformed("There are more than " + CONDITIONS_MAX + " conditions.");
+        if (++conditions > SizeLimits.CONDITIONS_MAX) {
+            throw malformed("There are more than " + SizeLimits.CONDITIONS_MAX + " conditions.");
         }
         add(key, valueBytes);
     }

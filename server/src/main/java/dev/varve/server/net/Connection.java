@@ -111,6 +111,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return true;
     }
 
+    /** Returns whether further answers may be made, although the client has not read all earlier ones. */
+    protected boolean hasRoomForAnswers() {
+        return channel.isWritable();
+    }
+
     // ---- Requests ----
 
     /** The event loop of this connection. */
@@ -151,6 +156,22 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return unanswered;
     }
 
+    /** Returns whether an answer is the next one to be sent. */
+    @SuppressWarnings("ReferenceEquality")
+    public final boolean isNext(PendingAnswer answer) {
+        return unanswered.peek() == answer;
+    }
+
+    /** The size of the answers that the socket has not taken yet. */
+    public final long unsentBytes() {
+        return Sockets.unsentBytes(channel);
+    }
+
+    /** For how long the client has taken none of these bytes. */
+    public final long stalledNanos(long now) {
+        return timeouts.stalledNanos(now);
+    }
+
     @Override
     public void channelActive(ChannelHandlerContext context) {
         loop.opened(this);
@@ -168,6 +189,20 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelReadComplete(ChannelHandlerContext context) {
+        endReadBurst();
+    }
+
+    /** Handles input that was read earlier, after other connections have had their turn. It is flushed once. */
+    public final void readLater(Runnable task) {
+        Runnable burst = () -> {
+            inReadBurst = true;
+            task.run();
+            endReadBurst();
+        };
+        var _ = channel.eventLoop().schedule(() -> guard(burst), 0, TimeUnit.NANOSECONDS);
+    }
+
+    private void endReadBurst() {
         inReadBurst = false;
         if (unflushed) {
             unflushed = false;
@@ -180,7 +215,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     public final boolean canBegin() {
         return !noMoreRequests
                 && unanswered.size() < PIPELINE_DEPTH
-                && channel.isWritable()
+                && hasRoomForAnswers()
                 && !loop.network().draining();
     }
 

@@ -67,6 +67,11 @@ final class ConnectionTimeouts {
         headBeganNanos = Math.max(lastReceivedNanos, lastAnsweredNanos);
     }
 
+    /** For how long the client had taken none of its pending bytes at the last check. */
+    long stalledNanos(long now) {
+        return pendingBytes == 0 ? 0 : now - stalledSinceNanos;
+    }
+
     void answered(long now) {
         lastAnsweredNanos = now;
     }

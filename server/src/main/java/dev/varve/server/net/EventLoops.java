@@ -35,7 +35,7 @@ public final class EventLoops {
         return loops.values();
     }
 
-    NetworkContext network() {
+    public NetworkContext network() {
         return network;
     }
 

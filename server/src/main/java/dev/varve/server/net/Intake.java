@@ -107,6 +107,11 @@ public abstract class Intake {
         connection.timeouts().awaitsHead(hasInput());
     }
 
+    /** Records that the input so far was no part of a request, such as an empty line. */
+    protected final void awaitNothing() {
+        connection.timeouts().awaitsHead(false);
+    }
+
     /** Discards all further input, because the last answer is being sent. */
     final void linger() {
         state = State.LINGER;

@@ -5,6 +5,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.handler.ssl.SslHandler;
 
@@ -67,5 +68,11 @@ final class Sockets {
                 tls.closeOutbound().addListener(announced -> ((SocketChannel) channel).shutdownOutput());
             }
         });
+    }
+
+    /** Returns the size of what was written, and has not reached the socket yet. */
+    static long unsentBytes(Channel channel) {
+        ChannelOutboundBuffer pending = channel.unsafe().outboundBuffer();
+        return pending == null ? 0 : pending.totalPendingWriteBytes();
     }
 }

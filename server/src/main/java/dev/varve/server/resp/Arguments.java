@@ -10,6 +10,9 @@ final class Arguments {
 
     static final int SHOWN_CHARACTERS_MAX = 128;
 
+    /** The longest name, password or setting that the server keeps. */
+    static final int KEPT_BYTES_MAX = 1 << 10;
+
     private final byte[][] all;
 
     Arguments(byte[][] all) {
@@ -30,11 +33,36 @@ final class Arguments {
         return new String(all[index], StandardCharsets.ISO_8859_1);
     }
 
-    /** Returns the beginning of an argument, as Redis shows it in errors: up to a zero byte. */
+    /** Returns the beginning of an argument as text, as Redis shows it in errors: up to a zero byte. */
     String shown(int index) {
-        String text = text(index);
-        int end = text.indexOf('\0');
-        return text.substring(0, Math.min(SHOWN_CHARACTERS_MAX, end < 0 ? text.length() : end));
+        byte[] argument = all[index];
+        int end = 0;
+        while (end < Math.min(SHOWN_CHARACTERS_MAX, argument.length) && argument[end] != 0) {
+            end++;
+        }
+        return new String(argument, 0, end, StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Returns an argument that the server keeps, such as a name.
+     *
+     * @throws CommandException if it is too long
+     */
+    String kept(int index) {
+        if (all[index].length > KEPT_BYTES_MAX) {
+            throw new CommandException("ERR the text has " + all[index].length + " bytes, the limit is "
+                    + KEPT_BYTES_MAX + ". Use a shorter one");
+        }
+        return text(index);
+    }
+
+    /** The size of all arguments after the name. */
+    long sizeBytes() {
+        long bytes = 0;
+        for (int i = 1; i < all.length; i++) {
+            bytes += all[i].length;
+        }
+        return bytes;
     }
 
     /** Returns whether an argument is this word, in capitals or not. */

@@ -38,6 +38,10 @@ final class CommandDecoder {
     /** The memory of an argument besides its bytes. */
     private static final int ARRAY_BYTES = 32;
 
+    /** The memory for the objects that a command makes of each argument while it runs. */
+    static final int OBJECT_BYTES = 192;
+
+    private static final int NAME_BYTES_MAX = 32;
     private static final int ARGUMENTS_KEPT_MAX = 64;
     private static final byte[] NO_NAME = {};
 
@@ -63,6 +67,10 @@ final class CommandDecoder {
     private long skipped;
 
     private long bytes;
+
+    /** The number of arguments that the current command has announced. */
+    private int total;
+
     private long granted = SMALL_BYTES_MAX;
     private boolean dropped;
 
@@ -89,7 +97,7 @@ final class CommandDecoder {
                     return State.INPUT;
                 }
             } else if (announced >= 0) {
-                if (!dropped && bytes > granted) {
+                if (!dropped && memoryBytes() > granted) {
                     return State.MEMORY;
                 }
                 place(in);
@@ -123,7 +131,11 @@ final class CommandDecoder {
             if (!array) {
                 List<byte[]> words = InlineCommand.split(line);
                 clear();
-                words.forEach(this::add);
+                for (byte[] word : words) {
+                    add(word);
+                    bytes += (long) word.length + ARRAY_BYTES;
+                }
+                total = count;
                 begun = count > 0;
                 return true;
             }
@@ -138,6 +150,7 @@ final class CommandDecoder {
             throw new ProtocolException("unauthenticated multibulk length");
         }
         left = (int) Math.max(0, length);
+        total = left;
         begun = left > 0;
         return true;
     }
@@ -226,7 +239,7 @@ final class CommandDecoder {
         }
         partial = null;
         skipped = LINE_END_BYTES;
-        if (count == 0) {
+        if (count == 0 && argument.length <= NAME_BYTES_MAX) {
             lastName = argument;
         }
         add(argument);
@@ -255,13 +268,17 @@ final class CommandDecoder {
         return line;
     }
 
-    private void clear() {
+    private void forgetArguments() {
         if (arguments.length > ARGUMENTS_KEPT_MAX) {
             arguments = new byte[8][];
         } else {
             Arrays.fill(arguments, 0, count, null);
         }
         count = 0;
+    }
+
+    private void clear() {
+        forgetArguments();
         bytes = 0;
         granted = SMALL_BYTES_MAX;
         dropped = false;
@@ -272,6 +289,11 @@ final class CommandDecoder {
     /** The size of the current command, as far as its lengths are known. */
     long bytes() {
         return bytes;
+    }
+
+    /** The memory that the current command needs until it is answered, as far as its lengths are known. */
+    long memoryBytes() {
+        return bytes + (long) total * OBJECT_BYTES;
     }
 
     /** The number of bytes of the current command that have arrived, at least. */
@@ -287,7 +309,10 @@ final class CommandDecoder {
     /** Discards the current command. It still has to be read, so that the next one can be. */
     void drop() {
         dropped = true;
-        Arrays.fill(arguments, 1, Math.max(1, count), null);
+        partial = null;
+        byte[] name = count == 0 || arguments[0].length > NAME_BYTES_MAX ? NO_NAME : arguments[0];
+        forgetArguments();
+        add(name);
     }
 
     /** Returns whether the current command was discarded. */
@@ -297,9 +322,11 @@ final class CommandDecoder {
 
     // ---- The complete command ----
 
-    /** Returns the arguments of the complete command, the first of which is its name. */
+    /** Returns the arguments of the complete command, the first of which is its name. They are not kept. */
     byte[][] take() {
-        return Arrays.copyOf(arguments, count);
+        byte[][] all = Arrays.copyOf(arguments, count);
+        forgetArguments();
+        return all;
     }
 
     /** Returns whether a command has begun to arrive. */

@@ -1,24 +1,69 @@
 package dev.varve.server.resp;
 
+import dev.varve.server.net.MemoryShare;
+import dev.varve.service.SizeLimits;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
-/** The commands between {@code MULTI} and {@code EXEC}, and the keys that the client watches. */
+/**
+ * The commands between {@code MULTI} and {@code EXEC}, and the keys that the client watches. They count against the
+ * memory for requests. Used only on the connection's event loop.
+ */
 final class CommandQueue {
+
+    private static final String PREVIOUS_ERRORS = "because of previous errors.";
+
+    /** So much needs no memory of the budget. */
+    private static final long FREE_BYTES = 16 << 10;
+
+    /** The memory for the reply to a command that describes the server. */
+    private static final long DESCRIPTION_BYTES = 16 << 10;
+
+    /** A transaction that has not grown for so long is discarded if requests wait for its memory. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** A command that waits for {@code EXEC}. */
     record Queued(RespCommand command, Arguments arguments) {}
 
-    private final List<Queued> queued = new ArrayList<>();
+    /**
+     * What {@code EXEC} has to do.
+     *
+     * @param watched the revisions of the watched keys, 0 for a key that does not exist; null if they were given up
+     */
+    record Contents(List<Queued> commands, @Nullable Map<byte[], Long> watched) {}
 
-    /** The revisions of the watched keys; 0 for a key that does not exist. */
-    private final Map<byte[], Long> watched = new TreeMap<>(Arrays::compareUnsigned);
+    private final RespConnection connection;
+    private final MemoryShare share;
+
+    private List<Queued> queued = new ArrayList<>();
+
+    /** Null if the keys were given up. They count as changed then. */
+    private @Nullable Map<byte[], Long> watched = newWatched();
 
     private boolean open;
-    private boolean broken;
+
+    /** Why the transaction will not be carried out, or null. */
+    private @Nullable String broken;
+
+    /** The size of the keys and values, as for a batch. */
+    private long sizeBytes;
+
+    private long memoryBytes;
+    private long grownNanos;
+
+    CommandQueue(RespConnection connection) {
+        this.connection = connection;
+        this.share = new MemoryShare(connection.loop().network().memory());
+    }
+
+    private static Map<byte[], Long> newWatched() {
+        return new TreeMap<>(Arrays::compareUnsigned);
+    }
 
     boolean isOpen() {
         return open;
@@ -28,43 +73,97 @@ final class CommandQueue {
         open = true;
     }
 
+    /** @throws CommandException if the transaction becomes too large. It is not carried out then */
     void add(RespCommand command, Arguments arguments) {
-        queued.add(new Queued(command, arguments));
+        if (broken == null) {
+            long bytes = arguments.sizeBytes();
+            grow(
+                    bytes + SizeLimits.CHANGE_BYTES,
+                    bytes
+                            + (long) arguments.size() * CommandDecoder.OBJECT_BYTES
+                            + (command.describesServer() ? DESCRIPTION_BYTES : 0));
+            queued.add(new Queued(command, arguments));
+        }
+    }
+
+    /**
+     * Records the revision of a key, unless it is watched already.
+     *
+     * @throws CommandException if there are too many keys. They count as changed then
+     */
+    void watch(byte[] key, long revision) {
+        Map<byte[], Long> keys = watched;
+        if (keys == null || keys.putIfAbsent(key, revision) != null) {
+            return;
+        }
+        if (keys.size() > SizeLimits.CONDITIONS_MAX) {
+            giveUp(PREVIOUS_ERRORS);
+            throw new CommandException("ERR too many watched keys, the limit is " + SizeLimits.CONDITIONS_MAX);
+        }
+        grow((long) key.length + SizeLimits.CHANGE_BYTES, (long) key.length + CommandDecoder.OBJECT_BYTES);
+    }
+
+    private void grow(long moreSize, long moreMemory) {
+        sizeBytes += moreSize;
+        memoryBytes += moreMemory;
+        grownNanos = connection.loop().now();
+        if (memoryBytes <= FREE_BYTES) {
+            return;
+        }
+        connection.reader().releaseLease(); // The arguments are counted here from now on.
+        String tooLarge = connection.server().tooLarge("the transaction", sizeBytes, memoryBytes);
+        if (tooLarge != null || !share.tryHold(memoryBytes, true)) {
+            giveUp(PREVIOUS_ERRORS);
+            throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the transaction"));
+        }
     }
 
     /** Records that a command could not be queued. The transaction is not carried out then. */
     void broken() {
-        broken = open;
+        if (open) {
+            giveUp(PREVIOUS_ERRORS);
+        }
     }
 
-    boolean isBroken() {
-        return broken;
+    /** Called some times a second. */
+    void tick(long now) {
+        if (share.isWanted() && now - grownNanos > IDLE_NANOS) {
+            giveUp("because it was idle while other clients waited for its memory (--memory).");
+        }
     }
 
-    List<Queued> queued() {
-        return List.copyOf(queued);
+    private void giveUp(String reason) {
+        boolean wasOpen = open;
+        end();
+        open = wasOpen;
+        broken = open ? reason : null;
+        watched = null;
     }
 
-    /** Records the revision of a key, unless it is watched already. */
-    void watch(byte[] key, long revision) {
-        watched.putIfAbsent(key, revision);
-    }
-
-    Map<byte[], Long> watched() {
-        Map<byte[], Long> copy = new TreeMap<>(Arrays::compareUnsigned);
-        copy.putAll(watched);
-        return copy;
-    }
-
-    void unwatch() {
-        watched.clear();
+    /**
+     * Ends the transaction, and returns what it has to do. Its memory belongs to the current command from now on.
+     *
+     * @throws CommandException if the transaction was discarded
+     */
+    Contents take() {
+        Contents contents = new Contents(queued, watched);
+        String reason = broken;
+        share.giveTo(connection.reader());
+        end();
+        if (reason != null) {
+            throw new CommandException(CommandException.ABORTED + reason);
+        }
+        return contents;
     }
 
     /** Ends the transaction and forgets the watched keys. */
     void end() {
-        queued.clear();
-        watched.clear();
+        queued = new ArrayList<>();
+        watched = newWatched();
         open = false;
-        broken = false;
+        broken = null;
+        sizeBytes = 0;
+        memoryBytes = 0;
+        share.reduce(0);
     }
 }

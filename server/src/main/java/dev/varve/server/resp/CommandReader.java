@@ -1,10 +1,12 @@
 package dev.varve.server.resp;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.TimedRequest;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.ByteToMessageDecoder;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the commands of one connection. Used only on the connection's event loop. */
@@ -13,29 +15,83 @@ final class CommandReader extends Intake {
     /** How many bytes are read ahead while no command can begin. After that, the socket is not read. */
     private static final int READ_AHEAD_BYTES = 16 << 10;
 
+    /** A connection that is refused may send its first command for so long, to learn why. */
+    private static final long REFUSAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final RespConnection connection;
+    private final Backlog backlog;
     private final CommandDecoder decoder = new CommandDecoder();
 
     /** Bytes that are not decoded yet, or null. */
     private @Nullable ByteBuf input;
 
     private @Nullable Request request;
-    private boolean decoding;
+    /** Whether {@link #request} has been read completely. */
+    private boolean complete;
 
-    CommandReader(RespConnection connection) {
+    private boolean decoding;
+    private boolean backlogDue;
+
+    /** The reply to the next command, after which the connection closes; or null. */
+    private @Nullable Problem refusal;
+
+    private long refusedNanos;
+
+    CommandReader(RespConnection connection, Backlog backlog) {
         super(connection);
         this.connection = connection;
+        this.backlog = backlog;
     }
 
     /** Takes bytes from the socket, which belong to this reader from now on. */
     void take(ByteBuf bytes) {
         connection.received(bytes.readableBytes());
+        if (backlog.hasInput() || (!isWanted() && heldBytes() >= READ_AHEAD_BYTES)) {
+            backlog.add(bytes);
+        } else {
+            append(bytes);
+        }
+        Problem waiting = refusal;
+        refusal = null;
+        if (waiting != null) {
+            refuse(waiting);
+        }
+        advance();
+    }
+
+    private void append(ByteBuf bytes) {
         ByteBuf held = input;
         input = held == null
                 ? bytes
                 : ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(
                         connection.channel().alloc(), held, bytes);
-        advance();
+    }
+
+    /** Records the request of the command that has been read, so that its deadline is checked. */
+    void handles(Request current) {
+        request = current;
+        complete = true;
+    }
+
+    /** Called some times a second. */
+    void tick(long now) {
+        if (refusal != null
+                && (now - refusedNanos > REFUSAL_NANOS
+                        || connection.loop().network().draining())) {
+            refusal = null;
+            connection.closeWhenSent();
+        } else if ((state() == State.HEAD || state() == State.MEMORY) && backlog.isStuck(now)) {
+            complete = false;
+            refuse(new Problem(
+                    ErrorCode.TOO_LARGE,
+                    "the pipeline is too long: its commands and unread replies may take "
+                            + connection.loop().network().memory().shareBytes()
+                            + " bytes, less while other clients need memory (--memory). This command and all later ones were not run. Send shorter pipelines, or read the replies while you send",
+                    ""));
+            advance();
+        } else if (backlog.hasInput() || !connection.channel().isWritable()) {
+            advance(); // Memory may have become free.
+        }
     }
 
     @Override
@@ -50,7 +106,7 @@ final class CommandReader extends Intake {
 
     @Override
     protected boolean hasInput() {
-        return input != null || decoder.hasBegun();
+        return heldBytes() > 0 || decoder.hasBegun() || backlog.hasInput();
     }
 
     // ---- Decoding ----
@@ -73,17 +129,38 @@ final class CommandReader extends Intake {
         }
         if (state() == State.LINGER || state() == State.CLOSED) {
             releaseInput();
+            backlog.dropInput();
         }
-        if (connection.inputEnded() && state() != State.LINGER && state() != State.CLOSED) {
+        if (connection.inputEnded() && !backlog.hasInput()) {
             endWithInput();
         }
-        connection.setReading(
-                switch (state()) {
-                    case BODY, LINGER -> true;
-                    case MEMORY, CLOSED -> false;
-                    case HEAD -> connection.canBegin() || heldBytes() < READ_AHEAD_BYTES;
-                    case TURN, WORK -> heldBytes() < READ_AHEAD_BYTES;
-                });
+        if (state() == State.HEAD && !hasInput()) {
+            awaitNothing();
+        }
+        if (backlog.hasInput() && !backlogDue && isWanted()) {
+            backlogDue = true;
+            connection.readLater(this::takeBacklog);
+        }
+        connection.plans().values().proceed(false);
+        backlog.trim();
+        connection.setReading(readsSocket());
+    }
+
+    private boolean readsSocket() {
+        if (state() == State.LINGER || state() == State.CLOSED) {
+            return state() == State.LINGER;
+        }
+        boolean lacksInput = isWanted() || (state() != State.MEMORY && heldBytes() < READ_AHEAD_BYTES);
+        return (lacksInput && !backlog.hasInput()) || backlog.takesInput();
+    }
+
+    private void takeBacklog() {
+        backlogDue = false;
+        ByteBuf bytes = backlog.poll();
+        if (bytes != null) {
+            append(bytes);
+            advance();
+        }
     }
 
     private boolean isWanted() {
@@ -100,6 +177,7 @@ final class CommandReader extends Intake {
         try {
             found = decoder.decode(bytes, connection.login().isStranger());
         } catch (ProtocolException e) {
+            abandon();
             connection.takeNoMore();
             connection.answerError("ERR Protocol error: " + e.getMessage());
             return true;
@@ -107,10 +185,13 @@ final class CommandReader extends Intake {
         if (found == CommandDecoder.State.MEMORY) {
             allocate();
         } else if (found == CommandDecoder.State.COMMAND) {
-            if (leaseBytes() == 0) {
-                withMemory(decoder.bytes(), this::dispatch); // Many small commands can wait for their answers.
+            if (leaseBytes() == 0 && !decoder.isDropped()) {
+                withMemory(decoder.memoryBytes(), this::dispatch); // Many small commands can wait for their answers.
+                if (state() == State.MEMORY && request == null) {
+                    request = connection.newRequest();
+                }
             } else {
-                reduceLease(decoder.bytes());
+                reduceLease(decoder.memoryBytes());
                 dispatch();
             }
         }
@@ -124,9 +205,10 @@ final class CommandReader extends Intake {
 
     /** Reserves memory for a command that is not small, before its arguments are read. */
     private void allocate() {
-        long bytes = decoder.bytes();
-        request = connection.newRequest();
-        if (bytes > connection.server().commandBytesMax()) {
+        long bytes = decoder.memoryBytes();
+        request = request == null ? connection.newRequest() : request;
+        if (connection.server().tooLarge("the command", decoder.bytes(), bytes) != null) {
+            releaseLease();
             decoder.drop();
             awaitBody();
         } else if (leaseBytes() == 0) {
@@ -137,6 +219,7 @@ final class CommandReader extends Intake {
         } else if (growLease(Math.max(bytes, 2 * leaseBytes())) || growLease(bytes)) {
             decoder.grant(Math.max(bytes, leaseBytes()));
         } else {
+            releaseLease();
             decoder.drop();
         }
     }
@@ -155,7 +238,9 @@ final class CommandReader extends Intake {
     }
 
     private void endWithInput() {
-        if (state() == State.BODY || (state() == State.HEAD && connection.allAnswered())) {
+        // While the client does not read, complete commands may be left.
+        boolean done = state() == State.HEAD && connection.allAnswered() && (isWanted() || heldBytes() == 0);
+        if (state() == State.BODY || done) {
             connection.closeWhenSent();
         }
     }
@@ -165,14 +250,25 @@ final class CommandReader extends Intake {
     @Override
     protected void next() {
         request = null;
+        complete = false;
         super.next();
     }
 
     @Override
     protected void refuse(Problem problem) {
+        if (state() == State.HEAD && !hasInput()) { // A client would take it for the reply to its next command.
+            refusal = problem;
+            refusedNanos = connection.loop().now();
+            return;
+        }
+        Request refused = complete ? request : null;
         abandon();
-        connection.takeNoMore();
-        connection.answerProblem(problem);
+        connection.abandonAnswer();
+        if (refused == null) { // The next command cannot be found in the input.
+            decoder.drop();
+            connection.takeNoMore();
+        }
+        connection.answerProblem(refused == null ? connection.newRequest() : refused, problem);
     }
 
     @Override

@@ -37,7 +37,8 @@ final class CommandTable {
         plan("info -1 0 0 0 slow,dangerous loading,stale", ServerCommands::info);
         plan("time 1 0 0 0 fast loading,stale,fast", ServerCommands::time);
         plan("role 1 0 0 0 admin,fast,dangerous noscript,loading,stale,fast", ServerCommands::role);
-        plan("wait 3 0 0 0 slow,connection noscript", ServerCommands::waitFor);
+        add(RespCommand.of(
+                "wait 3 0 0 0 slow,connection noscript", ServerCommands::waitFor, ServerCommands::waitInTransaction));
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
         plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);

@@ -55,7 +55,7 @@ final class ConnectionCommands {
                 login(connection, arguments.text(i + 2));
                 i += 2;
             } else if (arguments.is(i, "SETNAME") && more >= 1) {
-                session.setName(arguments.text(++i));
+                session.setName(arguments.kept(++i));
             } else {
                 throw new CommandException("ERR Syntax error in HELLO option '" + arguments.shown(i) + "'");
             }
@@ -148,11 +148,11 @@ final class ConnectionCommands {
                 yield Plan.reply(name.isEmpty() ? RespWriter::nil : out -> out.bulk(name));
             }
             case "SETNAME" -> {
-                session.setName(arguments.text(2));
+                session.setName(arguments.kept(2));
                 yield Plan.reply(RespWriter::ok);
             }
             case "SETINFO" -> {
-                session.setLibrary(arguments.text(2), arguments.text(3));
+                session.setLibrary(arguments.shown(2), arguments.kept(3));
                 yield Plan.reply(RespWriter::ok);
             }
             case "INFO", "LIST" -> {

@@ -8,9 +8,17 @@ import java.util.Arrays;
  */
 final class Glob {
 
+    /** The time to match one key grows with the product of both lengths. */
+    private static final int BYTES_MAX = 4 << 10;
+
     private final byte[] pattern;
 
+    /** @throws CommandException if the pattern is too long */
     Glob(byte[] pattern) {
+        if (pattern.length > BYTES_MAX) {
+            throw new CommandException("ERR the pattern has " + pattern.length + " bytes, the limit is " + BYTES_MAX
+                    + ". Use a shorter one");
+        }
         this.pattern = pattern;
     }
 

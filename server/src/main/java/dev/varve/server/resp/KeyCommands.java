@@ -26,7 +26,9 @@ final class KeyCommands {
     }
 
     private static List<Operation> reads(Arguments arguments) {
-        return arguments.keysFrom(1).stream().<Operation>map(Operation.Get::new).toList();
+        return arguments.keysFrom(1).stream()
+                .<Operation>map(Operation.Get::withoutValue)
+                .toList();
     }
 
     private static long present(List<Result> results) {
@@ -42,7 +44,7 @@ final class KeyCommands {
 
     static Plan type(Arguments arguments) {
         return Plan.of(
-                new Operation.Get(arguments.key(1)),
+                Operation.Get.withoutValue(arguments.key(1)),
                 (result, out) -> out.simple(result.value() == null ? "none" : "string"));
     }
 
@@ -192,7 +194,7 @@ final class KeyCommands {
     }
 
     private static Plan time(Arguments arguments, Conversion conversion) {
-        return new Plan(List.of(new Operation.Get(arguments.key(1))), (results, times, out) -> {
+        return new Plan(List.of(Operation.Get.withoutValue(arguments.key(1))), (results, times, out) -> {
             Result result = results.getFirst();
             out.integer(
                     result.value() == null ? -2 : result.number() == 0 ? -1 : conversion.of(result.number(), times));

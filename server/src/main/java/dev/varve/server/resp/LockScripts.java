@@ -83,7 +83,7 @@ final class LockScripts {
         SCRIPTS.put(
                 "localv=" + GET + "ifv==argv[1]thenreturn" + call + "elseifv==falsethenreturn-1elsereturn0end",
                 (key, arguments) -> new Plan(
-                        List.of(new Operation.Get(key), step.of(key, arguments)),
+                        List.of(Operation.Get.withoutValue(key), step.of(key, arguments)),
                         (results, times, out) -> out.integer(
                                 results.getFirst().value() == null
                                         ? -1

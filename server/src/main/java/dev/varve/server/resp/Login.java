@@ -41,8 +41,10 @@ final class Login {
      * @throws ServiceException if the secret is not valid, or the node does not know all users yet
      */
     void login(String newSecret) {
-        caller = access().caller(newSecret, client.address(), client.sameMachine());
-        secret = newSecret;
+        // No valid secret is so long. A server without users takes any, and keeps it in case that it gets some.
+        String kept = newSecret.substring(0, Math.min(newSecret.length(), Arguments.KEPT_BYTES_MAX));
+        caller = access().caller(kept, client.address(), client.sameMachine());
+        secret = kept;
     }
 
     /** Forgets the secret. */

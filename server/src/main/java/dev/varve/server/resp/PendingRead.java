@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Consistency;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
@@ -12,10 +13,13 @@ import java.util.function.Consumer;
 abstract class PendingRead implements ReadRequest {
 
     /** Replies to larger values are counted against the memory for requests. */
-    private static final int SMALL_BYTES_MAX = 32 << 10;
+    static final int SMALL_BYTES_MAX = 32 << 10;
 
     private final RespConnection connection;
     private final Request request;
+
+    /** The memory of the command itself, if that is a large one; -1 until the reply needs memory. */
+    private long commandBytes = -1;
 
     PendingRead(RespConnection connection, Request request) {
         this.connection = connection;
@@ -48,6 +52,10 @@ abstract class PendingRead implements ReadRequest {
         return connection;
     }
 
+    final Request request() {
+        return request;
+    }
+
     @Override
     public final Executor suspend() {
         return connection.suspend(Refusals.deadlineExceeded());
@@ -55,17 +63,27 @@ abstract class PendingRead implements ReadRequest {
 
     @Override
     public final long memoryFor(int valueBytes) {
-        return valueBytes <= SMALL_BYTES_MAX
-                ? 0
-                : Math.min(
-                        valueBytes,
-                        connection.loop().network().memory().of(valueBytes).capacityBytes());
+        if (valueBytes > connection.server().shareBytes()) {
+            throw new ServiceException(
+                    ServiceException.Kind.TOO_LARGE, connection.server().exceedsShare("the reply", valueBytes));
+        }
+        return valueBytes <= SMALL_BYTES_MAX ? 0 : valueBytes;
     }
 
     @Override
     public final void withMemory(long bytes, Runnable then) {
-        connection.reader().releaseLease(); // A request that holds memory must not wait for more.
-        connection.reader().withMemory(bytes, then);
+        CommandReader reader = connection.reader();
+        if (commandBytes < 0) {
+            commandBytes = RequestMemory.isLarge(reader.leaseBytes()) ? reader.leaseBytes() : 0;
+        }
+        if (commandBytes == 0) {
+            reader.releaseLease(); // A request that holds memory must not wait for more.
+            reader.withMemory(bytes, then);
+        } else if (commandBytes + bytes <= reader.leaseBytes() || reader.growLease(commandBytes + bytes)) {
+            then.run();
+        } else {
+            reply(0, out -> out.error(RespServer.noMemory("the reply")));
+        }
     }
 
     @Override

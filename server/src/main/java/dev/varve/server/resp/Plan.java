@@ -4,6 +4,7 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
+import dev.varve.service.SizeLimits;
 import dev.varve.service.Write;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 record Plan(List<Operation> operations, Reply reply) {
 
     private static final Result DONE = new Result(null, 1, null);
+    private static final Result NOT_DONE = new Result(null, 0, null);
 
     /** Encodes the reply to a command. */
     @FunctionalInterface
@@ -63,7 +65,7 @@ record Plan(List<Operation> operations, Reply reply) {
             case OUT_OF_RANGE -> "ERR increment or decrement would overflow";
             case NOT_A_DECIMAL -> "ERR value is not a valid float";
             case NO_SUCH_KEY -> "ERR no such key";
-            case TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
+            case TOO_LARGE, RESULTS_TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
         };
     }
 
@@ -82,9 +84,9 @@ record Plan(List<Operation> operations, Reply reply) {
         });
     }
 
-    /** Returns the results of a {@linkplain #plainWrite plain write}. */
-    List<Result> done() {
-        return Collections.nCopies(operations.size(), DONE);
+    /** Returns the results of a {@linkplain #plainWrite plain write} that was made, or was not. */
+    List<Result> done(boolean made) {
+        return Collections.nCopies(operations.size(), made ? DONE : NOT_DONE);
     }
 
     /** Returns the operation if it is the only one, and sets a value whatever the key is; otherwise null. */
@@ -100,8 +102,14 @@ record Plan(List<Operation> operations, Reply reply) {
 
     /** Returns the same write without operations, or null if it depends on old values. */
     @Nullable
-    Write plainWrite() {
+    Write plainWrite(SizeLimits limits) {
         Write write = new Write();
+        if (operations.size() == 1
+                && operations.getFirst() instanceof Operation.Delete delete
+                && delete.keysWithValue().isEmpty()
+                && delete.key().length <= limits.keyBytesMax()) {
+            return write.delete(delete.key()).ifExists(delete.key()); // Nodes of every version can do this.
+        }
         for (Operation operation : operations) {
             if (!(operation instanceof Operation.Set set) || !isPlain(set)) {
                 return null;
@@ -119,5 +127,15 @@ record Plan(List<Operation> operations, Reply reply) {
             }
         }
         return true;
+    }
+
+    /** Returns whether the reply can contain a stored value. */
+    boolean returnsValues() {
+        for (Operation operation : operations) {
+            if (operation.returnsValue()) {
+                return true;
+            }
+        }
+        return false;
     }
 }

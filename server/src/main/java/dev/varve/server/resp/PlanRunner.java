@@ -2,8 +2,6 @@ package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Times;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.service.Caller;
 import dev.varve.service.Consistency;
 import dev.varve.service.KeyState;
@@ -11,7 +9,6 @@ import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.StatesReader;
-import dev.varve.service.TransactionOutcome;
 import dev.varve.service.Write;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
@@ -28,23 +25,31 @@ import org.jspecify.annotations.Nullable;
 final class PlanRunner {
 
     private static final int REPLY_BYTES = 64;
+    private static final int VALUE_HEAD_BYTES = 16;
 
     /**
      * The time in which a write gets a reply. Some clients close the connection after three seconds without one, and
      * send the write again, which could then take effect twice.
      */
-    private static final long WRITE_NANOS = TimeUnit.MILLISECONDS.toNanos(2500);
+    static final long WRITE_NANOS = TimeUnit.MILLISECONDS.toNanos(2500);
 
     /** A write that no leader takes fails this much earlier, so that the client learns that nothing was written. */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final RespConnection connection;
+    private final ValueReplies values;
 
     /** The {@code SET}s of this read that are not submitted yet, or null. */
     private @Nullable SharedWrite shared;
 
     PlanRunner(RespConnection connection) {
         this.connection = connection;
+        this.values = new ValueReplies(connection);
+    }
+
+    /** The unanswered writes whose replies have stored values. */
+    ValueReplies values() {
+        return values;
     }
 
     void run(Request request, Plan plan) {
@@ -53,12 +58,16 @@ final class PlanRunner {
 
     /** @param watched revisions that keys must still have; otherwise the reply is nil */
     void run(Request request, Plan plan, Map<byte[], Long> watched) {
+        if (values.blocks(plan) && !(plan.onlyReads() && watched.isEmpty())) {
+            connection.reader().whenFirst(() -> runInTurn(request, plan, watched));
+            return;
+        }
         Operation.Set set = watched.isEmpty() ? plan.plainSet() : null;
         if (set != null && SharedWrite.isSmall(set, connection.server().limits())) {
             share(request.within(WRITE_NANOS), plan, set);
             return;
         }
-        Write plain = watched.isEmpty() ? plan.plainWrite() : null;
+        Write plain = watched.isEmpty() ? plan.plainWrite(connection.server().limits()) : null;
         if (plan.operations().isEmpty()) {
             connection.answer(
                     request,
@@ -70,6 +79,16 @@ final class PlanRunner {
         }
     }
 
+    private void runInTurn(Request request, Plan plan, Map<byte[], Long> watched) {
+        try {
+            Write plain =
+                    watched.isEmpty() ? plan.plainWrite(connection.server().limits()) : null;
+            write(request.until(connection.loop().now() + WRITE_NANOS), plan, plain, watched);
+        } catch (ServiceException e) {
+            connection.fail(request, e);
+        }
+    }
+
     private void write(Request request, Plan plan, @Nullable Write plain, Map<byte[], Long> watched) {
         Caller caller = connection.login().caller(); // Before the reply is queued, since this can fail.
         submitShared();
@@ -78,10 +97,10 @@ final class PlanRunner {
             connection.enqueue(reply);
             connection.server().keys().write(caller, plain, terms(request), reply);
         } else {
-            TransactionReply reply = new TransactionReply(connection, request, plan);
-            Transaction transaction = new Transaction(plan.operations());
+            TransactionReply reply = new TransactionReply(connection, request, plan, watched);
+            int valueBytesMax = plan.returnsValues() ? values.add(plan) : Integer.MAX_VALUE;
             connection.enqueue(reply);
-            connection.server().keys().transact(caller, transaction, watched, terms(request), reply);
+            reply.submit(valueBytesMax);
         }
     }
 
@@ -113,15 +132,13 @@ final class PlanRunner {
         }
     }
 
-    private static WriteTerms terms(Request request) {
+    static WriteTerms terms(Request request) {
         return new WriteTerms(null, null, request.deadlineNanos() - MARGIN_NANOS);
     }
 
     private void read(Request request, Plan plan) {
-        List<byte[]> keys = new ArrayList<>(plan.operations().size());
-        for (Operation operation : plan.operations()) {
-            keys.add(((Operation.Get) operation).key());
-        }
+        List<Operation.Get> keys = new ArrayList<>(plan.operations().size());
+        plan.operations().forEach(operation -> keys.add((Operation.Get) operation));
         new StatesReply(connection, request, keys) {
             @Override
             public void states(List<@Nullable KeyState> states) {
@@ -132,7 +149,7 @@ final class PlanRunner {
                             state == null
                                     ? new Result(null, 0, null)
                                     : new Result(null, state.deadlineMicros(), state.value()));
-                    bytes += state == null ? 0 : state.value().length;
+                    bytes += state == null || state.value().length == 0 ? 0 : VALUE_HEAD_BYTES + state.value().length;
                 }
                 reply(
                         bytes,
@@ -144,9 +161,9 @@ final class PlanRunner {
     /** A read of some keys. */
     abstract static class StatesReply extends PendingRead implements StatesReader {
 
-        private final List<byte[]> keys;
+        private final List<Operation.Get> keys;
 
-        StatesReply(RespConnection connection, Request request, List<byte[]> keys) {
+        StatesReply(RespConnection connection, Request request, List<Operation.Get> keys) {
             super(connection, request);
             this.keys = keys;
         }
@@ -162,6 +179,7 @@ final class PlanRunner {
 
         private final RespServer server;
         private final Plan plan;
+        private boolean made = true;
 
         PlainReply(RespConnection connection, Request request, Plan plan) {
             super(connection, request, connection.reader().takeLease());
@@ -176,43 +194,7 @@ final class PlanRunner {
 
         @Override
         public void conditionFailed(int condition, long keyRevision) {
-            throw new IllegalStateException("the write has no condition");
-        }
-
-        @Override
-        public void failed(ServiceException failure) {
-            complete(Errors.problem(failure));
-        }
-
-        @Override
-        void write(RespWriter out) {
-            plan.reply().write(plan.done(), server.now(), out);
-        }
-    }
-
-    /** The reply to a write that the leader computes. */
-    private static final class TransactionReply extends RespConnection.Reply implements TransactionOutcome {
-
-        private final Plan plan;
-        private final Times times;
-
-        /** Null if a watched key has changed. */
-        private @Nullable List<Result> results;
-
-        TransactionReply(RespConnection connection, Request request, Plan plan) {
-            super(connection, request, connection.reader().takeLease());
-            this.plan = plan;
-            this.times = connection.server().now();
-        }
-
-        @Override
-        public void done(List<Result> found) {
-            results = found;
-            complete(null);
-        }
-
-        @Override
-        public void conditionFailed() {
+            made = false;
             complete(null);
         }
 
@@ -223,11 +205,7 @@ final class PlanRunner {
 
         @Override
         void write(RespWriter out) {
-            if (results == null) {
-                out.nilArray();
-            } else {
-                plan.reply().write(results, times, out);
-            }
+            plan.reply().write(plan.done(made), server.now(), out);
         }
     }
 }

@@ -36,4 +36,9 @@ record Request(
     Request within(long nanos) {
         return deadlineNanos - startNanos <= nanos ? this : new Request(this, startNanos + nanos, version3);
     }
+
+    /** Returns a copy whose deadline is at another time. */
+    Request until(long otherDeadlineNanos) {
+        return new Request(this, otherDeadlineNanos, version3);
+    }
 }

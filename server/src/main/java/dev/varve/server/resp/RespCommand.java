@@ -37,7 +37,7 @@ record RespCommand(
      * @param properties all but the handlers, in their order and separated by spaces. Lists are separated by commas,
      *     and {@code -} stands for an empty one. Each subcommand has its arity behind a colon
      */
-    private static RespCommand of(String properties, Handler handler, @Nullable Planner planner) {
+    static RespCommand of(String properties, Handler handler, @Nullable Planner planner) {
         String[] parts = properties.split(" ", -1);
         return new RespCommand(
                 parts[0],
@@ -132,6 +132,14 @@ record RespCommand(
     boolean endsQueue() {
         return switch (name) {
             case "exec", "discard", "multi", "watch", "quit", "reset" -> true;
+            default -> false;
+        };
+    }
+
+    /** Returns whether the reply is far longer than the command, although it has nothing of the store. */
+    boolean describesServer() {
+        return switch (name) {
+            case "command", "info", "config", "client" -> true;
             default -> false;
         };
     }

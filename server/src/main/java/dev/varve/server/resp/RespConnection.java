@@ -8,6 +8,7 @@ import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.RemoteClient;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
@@ -30,7 +31,8 @@ final class RespConnection extends Connection {
     private final CommandReader reader;
     private final Login login;
     private final Session session;
-    private final CommandQueue queue = new CommandQueue();
+    private final CommandQueue queue;
+    private final Backlog backlog;
 
     private final PlanRunner plans;
 
@@ -54,7 +56,9 @@ final class RespConnection extends Connection {
     RespConnection(RespServer server, EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
         super(loop, channel, refusal);
         this.server = server;
-        this.reader = new CommandReader(this);
+        this.backlog = new Backlog(this);
+        this.reader = new CommandReader(this, backlog);
+        this.queue = new CommandQueue(this);
         this.login = new Login(server, new RemoteClient(loop, channel));
         this.session = new Session(server.nextConnectionId());
         this.plans = new PlanRunner(this);
@@ -80,6 +84,11 @@ final class RespConnection extends Connection {
     /** The commands of an open transaction. */
     CommandQueue queue() {
         return queue;
+    }
+
+    /** What piles up while the client does not read. */
+    Backlog backlog() {
+        return backlog;
     }
 
     /** Carries out what commands ask of the store. */
@@ -109,12 +118,13 @@ final class RespConnection extends Connection {
     void dispatch(CommandDecoder decoder) {
         byte[][] all = decoder.take();
         Arguments arguments = new Arguments(all);
-        RespCommand command = find(all[0]);
+        RespCommand command = decoder.isDropped() ? null : find(all[0]);
         Request request = newRequest(
                 command == null ? OperationKind.OTHER : command.kind(),
                 command == null ? "" : command.name(),
                 command == null ? null : command.onlyKey(arguments),
                 session.replies() != Session.Replies.ALL && !ConnectionCommands.wantsReplies(arguments));
+        reader.handles(request);
         if (session.replies() == Session.Replies.SKIP_NEXT) {
             session.setReplies(Session.Replies.ALL);
         }
@@ -125,7 +135,8 @@ final class RespConnection extends Connection {
         boolean accepted = false;
         try {
             if (decoder.isDropped()) {
-                throw tooLarge(decoder.bytes());
+                String tooLarge = server.tooLarge("the command", decoder.bytes(), decoder.memoryBytes());
+                throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {
                 throw unknown(arguments);
@@ -163,7 +174,7 @@ final class RespConnection extends Connection {
     private @Nullable RespCommand find(byte[] name) {
         if (!Arrays.equals(name, lastName)) {
             lastCommand = CommandTable.find(name);
-            lastName = name;
+            lastName = lastCommand == null ? null : name; // An unknown name can be long.
         }
         return lastCommand;
     }
@@ -188,14 +199,6 @@ final class RespConnection extends Connection {
         }
     }
 
-    private CommandException tooLarge(long bytes) {
-        long max = server.commandBytesMax();
-        return bytes > max
-                ? new CommandException("ERR the command has " + bytes + " bytes, but at most " + max
-                        + " are allowed. The server's option --max-batch-bytes sets the limit")
-                : new CommandException("LOADING the server has too little memory for the command. Send it again later");
-    }
-
     private static CommandException unknown(Arguments arguments) {
         StringBuilder first = new StringBuilder();
         for (int i = 1; i < arguments.size() && first.length() < Arguments.SHOWN_CHARACTERS_MAX; i++) {
@@ -216,6 +219,11 @@ final class RespConnection extends Connection {
 
     /** @param problem the error that the reply stands for; null if there is none */
     private void answer(Request request, @Nullable Problem problem, Consumer<RespWriter> reply) {
+        if (RequestMemory.isLarge(reader.leaseBytes()) && !allAnswered()) { // The reply may be as large as its command.
+            reader.whenFirst(() -> answer(request, problem, reply));
+            return;
+        }
+        backlog.keepLease();
         reader.releaseLease();
         ReadyReply answer = new ReadyReply(this, request, reply);
         answer.settle(problem);
@@ -234,8 +242,8 @@ final class RespConnection extends Connection {
     }
 
     /** Replies to a command that the server did not wait for. */
-    void answerProblem(Problem problem) {
-        answerError(Errors.text(problem));
+    void answerProblem(Request request, Problem problem) {
+        answer(request, out -> out.error(Errors.text(problem)));
     }
 
     /** Sends the reply to a read, which is the only command that is not answered. */
@@ -243,6 +251,8 @@ final class RespConnection extends Connection {
         if (!request.silent()) {
             reply.accept(writer(request, expectedBytes));
         }
+        backlog.keepLease();
+        writeLarge();
         answered(request);
     }
 
@@ -260,6 +270,13 @@ final class RespConnection extends Connection {
         return new RespWriter(out, request.version3());
     }
 
+    /** Passes a large reply to the channel at once, which then counts it as unsent. */
+    private void writeLarge() {
+        if (gathered != null && gathered.readableBytes() > GATHERED_BYTES_MAX) {
+            writeGathered();
+        }
+    }
+
     @Override
     protected void writeGathered() {
         ByteBuf out = gathered;
@@ -274,6 +291,9 @@ final class RespConnection extends Connection {
         super.channelInactive(context);
         writeGathered(); // The closed channel releases it.
         reader.close();
+        plans.values().close();
+        queue.end();
+        backlog.close();
     }
 
     // ---- What every protocol implements ----
@@ -295,15 +315,24 @@ final class RespConnection extends Connection {
                     reply.request(),
                     problem.code());
         }
+        if (reply instanceof TransactionReply write && write.plan().returnsValues()) {
+            plans.values().remove(write.plan());
+        }
         if (reply.request().silent()) {
             return;
         }
-        RespWriter writer = writer(reply.request(), REPLY_BYTES);
+        RespWriter writer = writer(reply.request(), REPLY_BYTES + reply.valueBytes());
         if (problem == null || reply instanceof ReadyReply) {
             reply.write(writer);
         } else {
             writer.error(Errors.text(problem));
         }
+        writeLarge();
+    }
+
+    @Override
+    protected boolean hasRoomForAnswers() {
+        return channel().isWritable() || backlog.takesReplies();
     }
 
     @Override
@@ -326,9 +355,13 @@ final class RespConnection extends Connection {
         return abandoned;
     }
 
-    /** Closes the connection of a client that does not log in, even if it sends commands. */
     @Override
     protected void tick(long now) {
+        reader.tick(now);
+        queue.tick(now);
+        plans.values().proceed(true);
+        backlog.trim();
+        // A client that does not log in is closed, even if it sends commands.
         if (now - checkedNanos > headerNanos()) {
             checkedNanos = now;
             if (login.isStranger() && !server.awaitsUsers()) {
@@ -345,7 +378,7 @@ final class RespConnection extends Connection {
     /** A reply in the queue of a connection. */
     abstract static class Reply extends PendingAnswer {
 
-        private final Request request;
+        private Request request;
 
         Reply(RespConnection connection, Request request, long leaseBytes) {
             super(connection, leaseBytes);
@@ -355,6 +388,16 @@ final class RespConnection extends Connection {
         @Override
         public final Request request() {
             return request;
+        }
+
+        /** Moves the deadline. */
+        final void waitUntil(long deadlineNanos) {
+            request = request.until(deadlineNanos);
+        }
+
+        /** The size of the stored values in the reply. */
+        int valueBytes() {
+            return 0;
         }
 
         /** Writes the reply of a command that has succeeded, or an error that was known at once. */

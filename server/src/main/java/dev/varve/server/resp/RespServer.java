@@ -8,6 +8,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.ClusterStatus;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -133,9 +134,35 @@ final class RespServer {
         return access == null || access.awaited() != null;
     }
 
-    /** The maximum size of a command. */
-    long commandBytesMax() {
-        return Math.max(limits.writeBytesMax(), limits.valueBytesMax()) + ARGUMENTS_BYTES;
+    /**
+     * Returns the error for a command or a transaction that can never be carried out; null if it is not too large.
+     *
+     * @param memoryBytes the memory that it needs
+     */
+    @Nullable
+    String tooLarge(String what, long sizeBytes, long memoryBytes) {
+        long max = Math.max(limits.writeBytesMax(), limits.valueBytesMax()) + ARGUMENTS_BYTES;
+        if (sizeBytes > max) {
+            return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
+                    + " are allowed. The server's option --max-batch-bytes sets the limit";
+        }
+        return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
+    }
+
+    /** The memory that one command, one reply or one transaction may take. */
+    long shareBytes() {
+        return loops.network().memory().shareBytes();
+    }
+
+    /** Says that something needs more than {@link #shareBytes}. */
+    String exceedsShare(String what, long memoryBytes) {
+        return what + " needs " + memoryBytes + " bytes of memory, the limit is " + shareBytes()
+                + ". Send it in parts, or start the server with a larger --memory";
+    }
+
+    /** The error for something that would fit, but not beside the requests of other clients. */
+    static String noMemory(String what) {
+        return "LOADING the server has too little free memory for " + what + " (--memory). Send it again later";
     }
 
     /** The scripts that clients can call by name. */
@@ -169,9 +196,20 @@ final class RespServer {
         return wallClock.instant().getEpochSecond() - startSeconds;
     }
 
-    /** The number of members of the cluster, without this node. */
-    int otherMembers() {
-        return Math.max(0, services().admin().status().members().size() - 1);
+    /** The number of other members that this node reaches. */
+    long reachedMembers() {
+        ClusterStatus status = services().admin().status();
+        return status.members().stream()
+                .filter(member -> member.reachable() && !member.name().equals(status.node()))
+                .count();
+    }
+
+    /** So many other members have each write that was answered, because they make a majority with one more. */
+    int majorityOthers() {
+        return (int) services().admin().status().members().stream()
+                        .filter(ClusterStatus.Member::voter)
+                        .count()
+                / 2;
     }
 
     /** The time of the last write in the last checkpoint of this node, in seconds since 1970. */

@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
+import java.util.regex.Pattern;
 
 /**
  * Encodes replies in RESP2 or RESP3. Types that RESP2 lacks become those that Redis sends in their place. Not
@@ -14,6 +15,7 @@ final class RespWriter {
     private static final byte[] NIL_3 = ascii("_\r\n");
     private static final byte[] NIL_ARRAY_2 = ascii("*-1\r\n");
     private static final int DIGITS_MAX = 20;
+    private static final Pattern CONTROLS = Pattern.compile("[\\p{Cc}\\p{Zl}\\p{Zp}]");
 
     private final ByteBuf out;
     private final boolean version3;
@@ -44,10 +46,8 @@ final class RespWriter {
 
     private void line(char type, String text) {
         out.writeByte(type);
-        for (int i = 0; i < text.length(); i++) { // A line end would begin another reply.
-            char character = text.charAt(i);
-            out.writeByte(character == '\r' || character == '\n' ? ' ' : character);
-        }
+        // A line end would begin another reply, and programs print errors to terminals as they are.
+        out.writeCharSequence(CONTROLS.matcher(text).replaceAll(" "), StandardCharsets.UTF_8);
         end();
     }
 

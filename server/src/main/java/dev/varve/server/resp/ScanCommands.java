@@ -4,9 +4,10 @@ import dev.varve.service.Caller;
 import dev.varve.service.Consistency;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.ServiceException;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -15,8 +16,13 @@ import org.jspecify.annotations.Nullable;
 /** The commands that find keys. They show only keys that the user may read. */
 final class ScanCommands {
 
-    private static final int KEYS_MAX = 1_000_000;
-    private static final long KEYS_BYTES_MAX = 64 << 20;
+    /** The memory of a key in a reply besides its bytes, which are held twice. */
+    private static final int KEY_BYTES = 48;
+
+    /** {@code SCAN} reserves so much for each key that it looks at, and ends early if the keys are longer. */
+    private static final int SCANNED_KEY_BYTES = 256;
+
+    private static final int SCAN_BYTES_MAX = 4 << 20;
     private static final int COUNT_DEFAULT = 10;
     private static final int COUNT_MAX = 100_000;
 
@@ -30,72 +36,105 @@ final class ScanCommands {
 
     private ScanCommands() {}
 
-    /** Takes keys and returns the reply. Runs on a thread that may wait for the disk. */
-    private interface Collector {
-
-        /** @throws CommandException if the command is refused */
-        Consumer<RespWriter> collect(Iterator<byte[]> keys);
-    }
-
-    private static void read(
-            RespConnection connection, Request request, byte[] prefix, long cursor, Collector collector) {
-        new KeysReply(connection, request, prefix, cursor, collector)
-                .start(connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
-    }
-
-    private static final class KeysReply extends PendingRead implements KeysReader {
+    /** A command that goes through keys. {@link #key} and {@link #end} run on threads that may wait for the disk. */
+    private abstract static class KeysReply extends PendingRead implements KeysReader {
 
         private static final int REPLY_BYTES = 256;
 
         private final byte[] prefix;
         private final long cursor;
-        private final Collector collector;
 
-        KeysReply(RespConnection connection, Request request, byte[] prefix, long cursor, Collector collector) {
+        /** The memory that is reserved for the keys of the reply. */
+        private long memoryBytes;
+
+        private @Nullable ReadTerms terms;
+
+        KeysReply(RespConnection connection, Request request, byte[] prefix, long cursor, long memoryBytes) {
             super(connection, request);
             this.prefix = prefix;
             this.cursor = cursor;
-            this.collector = collector;
+            this.memoryBytes = Math.max(SMALL_BYTES_MAX, memoryBytes);
+        }
+
+        final void start() {
+            start(connection().session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
         }
 
         @Override
-        void begin(ReadTerms terms) {
-            connection().server().keys().keys(connection().login().caller(), prefix, cursor, terms, this);
+        final void begin(ReadTerms given) {
+            terms = given;
+            readWith(memoryBytes);
         }
 
-        @Override
-        public Runnable keys(Iterator<byte[]> keys) {
-            Consumer<RespWriter> reply;
-            try {
-                reply = collector.collect(keys);
-            } catch (CommandException e) {
-                reply = out -> out.error(e.reply());
+        /** Starts at the first key, once so much memory is reserved. */
+        final void readWith(long bytes) {
+            memoryBytes = bytes;
+            if (bytes <= SMALL_BYTES_MAX) {
+                read();
+            } else {
+                withMemory(bytes, this::read);
             }
-            Consumer<RespWriter> collected = reply;
-            return () -> reply(REPLY_BYTES, collected);
         }
+
+        private void read() {
+            try {
+                connection()
+                        .server()
+                        .keys()
+                        .keys(connection().login().caller(), prefix, cursor, Objects.requireNonNull(terms), this);
+            } catch (ServiceException e) {
+                failed(e);
+            }
+        }
+
+        final long memoryBytes() {
+            return memoryBytes;
+        }
+
+        final Runnable replying(Consumer<RespWriter> reply) {
+            return () -> reply(REPLY_BYTES, reply);
+        }
+    }
+
+    private static long memoryOf(byte[] key) {
+        return KEY_BYTES + 2L * key.length;
     }
 
     // ---- Commands ----
 
+    /** Keys beyond the reserved memory are only counted. The command then starts again, with memory for all. */
     static void keys(RespConnection connection, Request request, Arguments arguments) {
         Glob pattern = new Glob(arguments.bytes(1));
-        read(connection, request, pattern.prefix(), 0, keys -> {
-            List<byte[]> found = new ArrayList<>();
-            long bytes = 0;
-            while (keys.hasNext()) {
-                byte[] key = keys.next();
+        long bytesMax = connection.server().shareBytes();
+        new KeysReply(connection, request, pattern.prefix(), 0, 0) {
+            private final List<byte[]> found = new ArrayList<>();
+            private long bytes;
+
+            @Override
+            public boolean key(byte[] key) {
                 if (pattern.matches(key)) {
-                    found.add(key);
-                    bytes += key.length;
-                    if (found.size() > KEYS_MAX || bytes > KEYS_BYTES_MAX) {
-                        throw new CommandException("ERR more than " + KEYS_MAX + " keys or " + KEYS_BYTES_MAX
-                                + " bytes match. Use SCAN, which returns them in parts");
+                    bytes += memoryOf(key);
+                    if (bytes <= memoryBytes()) {
+                        found.add(key);
                     }
                 }
+                return bytes <= bytesMax;
             }
-            return out -> array(out, found);
-        });
+
+            @Override
+            public Runnable end() {
+                if (bytes > bytesMax) {
+                    return replying(out -> out.error("ERR the matching keys need more memory than the limit of "
+                            + bytesMax + " bytes (--memory). Use SCAN, which returns them in parts"));
+                } else if (bytes <= memoryBytes()) {
+                    return replying(out -> array(out, found));
+                }
+                long needed = Math.min(bytesMax, bytes + bytes / 8); // Keys may be added meanwhile.
+                found.clear();
+                bytes = 0;
+                return () -> readWith(needed);
+            }
+        }.start();
     }
 
     private static void array(RespWriter out, List<byte[]> keys) {
@@ -125,8 +164,7 @@ final class ScanCommands {
         if (count < 1) {
             throw CommandException.syntax();
         }
-        Scan scan = new Scan(connection.server(), pattern, strings, (int) Math.min(count, COUNT_MAX));
-        read(connection, request, pattern == null ? ALL : pattern.prefix(), cursor, scan);
+        new Scan(connection, request, cursor, pattern, strings, (int) Math.min(count, COUNT_MAX)).start();
     }
 
     private static long cursor(Arguments arguments) {
@@ -138,25 +176,64 @@ final class ScanCommands {
         }
     }
 
-    /** @param count how many keys are looked at, whether they match or not */
-    private record Scan(RespServer server, @Nullable Glob pattern, boolean strings, int count) implements Collector {
+    private static final class Scan extends KeysReply {
+
+        private final Caller caller;
+        private final long cursor;
+        private final @Nullable Glob pattern;
+        private final boolean strings;
+        private final List<byte[]> found = new ArrayList<>();
+        private int left;
+        private long bytes;
+        private byte @Nullable [] last;
+        private boolean more;
+
+        /** @param count how many keys are looked at, whether they match or not */
+        Scan(
+                RespConnection connection,
+                Request request,
+                long cursor,
+                @Nullable Glob pattern,
+                boolean strings,
+                int count) {
+            super(
+                    connection,
+                    request,
+                    pattern == null ? ALL : pattern.prefix(),
+                    cursor,
+                    Math.min(
+                            (long) count * SCANNED_KEY_BYTES,
+                            Math.min(SCAN_BYTES_MAX, connection.server().shareBytes())));
+            this.caller = connection.login().caller();
+            this.cursor = cursor;
+            this.pattern = pattern;
+            this.strings = strings;
+            this.left = count;
+        }
 
         @Override
-        public Consumer<RespWriter> collect(Iterator<byte[]> keys) {
-            List<byte[]> found = new ArrayList<>();
-            byte[] last = null;
-            for (int i = 0; i < count && keys.hasNext(); i++) {
-                last = keys.next();
-                if (strings && (pattern == null || pattern.matches(last))) {
-                    found.add(last);
-                }
+        public boolean key(byte[] key) {
+            more = left == 0 || (!found.isEmpty() && bytes + memoryOf(key) > memoryBytes());
+            if (more) {
+                return false;
             }
-            long next = last == null || !keys.hasNext() ? 0 : server.keys().cursor(last);
-            return out -> {
+            left--;
+            last = key;
+            if (strings && (pattern == null || pattern.matches(key))) {
+                found.add(key);
+                bytes += memoryOf(key);
+            }
+            return true;
+        }
+
+        @Override
+        public Runnable end() {
+            long next = connection().server().keys().cursor(caller, cursor, more ? last : null);
+            return replying(out -> {
                 out.array(2);
                 out.bulk(Long.toUnsignedString(next));
                 array(out, found);
-            };
+            });
         }
     }
 
@@ -164,36 +241,44 @@ final class ScanCommands {
     static void randomkey(RespConnection connection, Request request, Arguments arguments) {
         RandomGenerator random =
                 new SplittableRandom(connection.server().random().nextLong());
-        read(connection, request, ALL, 0, keys -> {
-            byte[] chosen = null;
-            for (int seen = 1; seen <= CHOICE && keys.hasNext(); seen++) {
-                byte[] key = keys.next();
-                if (random.nextInt(seen) == 0) {
+        new KeysReply(connection, request, ALL, 0, 0) {
+            private byte @Nullable [] chosen;
+            private int seen;
+
+            @Override
+            public boolean key(byte[] key) {
+                if (random.nextInt(++seen) == 0) {
                     chosen = key;
                 }
+                return seen < CHOICE;
             }
-            byte[] found = chosen;
-            return out -> {
-                if (found == null) {
-                    out.nil();
-                } else {
-                    out.bulk(found);
-                }
-            };
-        });
+
+            @Override
+            public Runnable end() {
+                byte[] found = chosen;
+                return replying(found == null ? RespWriter::nil : out -> out.bulk(found));
+            }
+        }.start();
     }
 
     static void dbsize(RespConnection connection, Request request, Arguments arguments) {
         Caller caller = connection.login().caller();
-        read(connection, request, ALL, 0, keys -> {
-            long entries = connection.server().keys().keysAtMost(caller);
-            long count = 0;
-            while (keys.hasNext() && (count < COUNTED_MAX || entries == 0)) {
-                keys.next();
-                count++;
+        new KeysReply(connection, request, ALL, 0, 0) {
+            private long count;
+            private long estimate;
+
+            @Override
+            public boolean key(byte[] key) {
+                if (count++ == COUNTED_MAX) {
+                    estimate = connection.server().keys().keysAtMost(caller);
+                }
+                return estimate == 0;
             }
-            long size = keys.hasNext() ? Math.max(entries, count) : count;
-            return out -> out.integer(size);
-        });
+
+            @Override
+            public Runnable end() {
+                return replying(out -> out.integer(Math.max(estimate, count)));
+            }
+        }.start();
     }
 }

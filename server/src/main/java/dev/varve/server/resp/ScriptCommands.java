@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.service.Permission;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -61,6 +62,7 @@ final class ScriptCommands {
         if (arguments.size() > 3 || (arguments.size() == 3 && !arguments.is(2, "SYNC") && !arguments.is(2, "ASYNC"))) {
             throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         }
+        connection.login().caller().require(Permission.ADMIN);
         server.scripts().clear();
         return Plan.reply(RespWriter::ok);
     }
@@ -71,7 +73,9 @@ final class ScriptCommands {
             throw new CommandException(UNKNOWN);
         }
         String name = sha1(text);
-        connection.server().scripts().put(name, text);
+        if (connection.login().caller().has(Permission.WRITE)) { // Others cannot run it, and must push out no script.
+            connection.server().scripts().put(name, text);
+        }
         return name;
     }
 

@@ -3,6 +3,9 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.service.Caller;
+import dev.varve.service.Consistency;
+import dev.varve.service.Permission;
+import dev.varve.service.ReadTerms;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -53,38 +56,46 @@ final class ServerCommands {
 
     private static Map<String, String> sections(RespConnection connection) {
         RespServer server = connection.server();
+        Caller caller = connection.login().caller();
         Map<String, String> sections = new LinkedHashMap<>();
+        // What clients need to connect.
         sections.put(
                 "Server",
-                lines(
-                        "redis_version:" + REDIS_VERSION,
-                        "varve_version:" + server.version(),
-                        "redis_mode:standalone",
-                        "process_id:" + ProcessHandle.current().pid(),
-                        "tcp_port:" + server.port(),
-                        "uptime_in_seconds:" + server.uptimeSeconds(),
-                        "uptime_in_days:" + TimeUnit.SECONDS.toDays(server.uptimeSeconds())));
-        sections.put(
-                "Clients",
-                lines("connected_clients:" + connection.loop().network().connections(), "blocked_clients:0"));
-        Runtime memory = Runtime.getRuntime();
-        sections.put(
-                "Memory",
-                lines(
-                        "used_memory:" + (memory.totalMemory() - memory.freeMemory()),
-                        "maxmemory:0",
-                        "maxmemory_policy:noeviction"));
+                lines("redis_version:" + REDIS_VERSION, "redis_mode:standalone", "tcp_port:" + server.port()));
+        sections.put("Clients", "");
+        sections.put("Memory", lines("maxmemory:0", "maxmemory_policy:noeviction"));
         sections.put("Persistence", lines("loading:0", "aof_enabled:1"));
-        sections.put(
-                "Stats",
-                lines(
-                        "total_connections_received:" + server.connectionsReceived(),
-                        "total_commands_processed:" + server.requestsAnswered()));
-        sections.put("Replication", lines("role:master", "connected_slaves:" + server.otherMembers()));
+        sections.put("Stats", "");
+        sections.put("Replication", lines("role:master"));
         sections.put("Cluster", lines("cluster_enabled:0"));
-        long keys = server.keys().keysAtMost(connection.login().caller());
-        sections.put("Keyspace", keys == 0 ? "" : lines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
+        sections.put("Keyspace", "");
+        if (caller.has(Permission.MONITOR)) {
+            figures(connection, caller).forEach((name, lines) -> sections.merge(name, lines, String::concat));
+        }
         return sections;
+    }
+
+    /** Returns the lines that need the right to monitor, by their sections. */
+    private static Map<String, String> figures(RespConnection connection, Caller caller) {
+        RespServer server = connection.server();
+        Runtime memory = Runtime.getRuntime();
+        long keys = server.keys().keysAtMost(caller);
+        return Map.of(
+                "Server",
+                        lines(
+                                "varve_version:" + server.version(),
+                                "process_id:" + ProcessHandle.current().pid(),
+                                "uptime_in_seconds:" + server.uptimeSeconds(),
+                                "uptime_in_days:" + TimeUnit.SECONDS.toDays(server.uptimeSeconds())),
+                "Clients",
+                        lines("connected_clients:" + connection.loop().network().connections(), "blocked_clients:0"),
+                "Memory", lines("used_memory:" + (memory.totalMemory() - memory.freeMemory())),
+                "Stats",
+                        lines(
+                                "total_connections_received:" + server.connectionsReceived(),
+                                "total_commands_processed:" + server.requestsAnswered()),
+                "Replication", lines("connected_slaves:" + server.reachedMembers()),
+                "Keyspace", keys == 0 ? "" : lines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
     }
 
     private static String lines(String... lines) {
@@ -114,15 +125,16 @@ final class ServerCommands {
                 });
             });
         }
+        connection.login().caller().require(Permission.ADMIN);
         for (int i = 2; i < arguments.size(); i += 2) {
             if (i + 1 == arguments.size()) {
                 throw CommandException.arity("config|set");
             } else if (!arguments.is(i, "NOTIFY-KEYSPACE-EVENTS")) {
-                throw new CommandException("ERR CONFIG SET cannot change '" + arguments.text(i)
+                throw new CommandException("ERR CONFIG SET cannot change '" + arguments.shown(i)
                         + "'. Set the options of Varve when you start the server");
             }
         }
-        server.setKeyspaceEvents(arguments.text(3));
+        server.setKeyspaceEvents(arguments.kept(3));
         return Plan.reply(RespWriter::ok);
     }
 
@@ -191,20 +203,49 @@ final class ServerCommands {
         });
     }
 
-    /** A write is answered only after a majority has it, which is half of the other members or more. */
-    static Plan waitFor(RespConnection connection, Arguments arguments) {
+    /** {@code WAIT replicas timeout}. Asks the other members whether they have all writes that were answered. */
+    static void waitFor(RespConnection connection, Request request, Arguments arguments) {
+        int wanted = Math.clamp(arguments.number(1), 0, Integer.MAX_VALUE);
+        long longest = connection.requestNanos() / 2;
+        long asked = TimeUnit.MILLISECONDS.toNanos(timeoutMillis(arguments));
+        long until = request.startNanos() + (asked == 0 ? longest : Math.min(asked, longest));
+        int certain = connection.server().majorityOthers();
+        new PendingRead(connection, request) {
+            @Override
+            void begin(ReadTerms terms) {
+                connection
+                        .server()
+                        .keys()
+                        .replicas(
+                                wanted <= certain ? 0 : wanted,
+                                until,
+                                terms,
+                                this,
+                                count -> reply(Long.BYTES, out -> out.integer(Math.max(count, certain))));
+            }
+        }.start(Consistency.LINEARIZABLE);
+    }
+
+    /** A transaction never waits. */
+    static Plan waitInTransaction(RespConnection connection, Arguments arguments) {
         arguments.number(1);
+        timeoutMillis(arguments);
+        int certain = connection.server().majorityOthers();
+        return Plan.reply(out -> out.integer(certain));
+    }
+
+    private static long timeoutMillis(Arguments arguments) {
         Long timeout = Numbers.parse(arguments.bytes(2));
         if (timeout == null) {
             throw new CommandException("ERR timeout is not an integer or out of range");
         } else if (timeout < 0) {
             throw new CommandException("ERR timeout is negative");
         }
-        int others = connection.server().otherMembers();
-        return Plan.reply(out -> out.integer((others + 1) / 2));
+        return timeout;
     }
 
     static Plan lastsave(RespConnection connection, Arguments arguments) {
+        connection.login().caller().require(Permission.MONITOR);
         long seconds = connection.server().checkpointSeconds();
         return Plan.reply(out -> out.integer(seconds));
     }

@@ -190,7 +190,7 @@ final class StringCommands {
     }
 
     static Plan getdel(Arguments arguments) {
-        return Plan.of(new Operation.Delete(arguments.key(1), null), StringCommands::value);
+        return Plan.of(new Operation.Delete(arguments.key(1), null, true), StringCommands::value);
     }
 
     /** {@code GETEX key [EX | PX | EXAT | PXAT time | PERSIST]}. */

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Operation;
 import dev.varve.service.Consistency;
 import dev.varve.service.KeyState;
+import dev.varve.service.ServiceException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -33,7 +34,7 @@ final class TransactionCommands {
     }
 
     static Plan unwatch(RespConnection connection, Arguments arguments) {
-        connection.queue().unwatch();
+        connection.queue().end(); // In a transaction it runs at EXEC, which has done the same.
         return Plan.reply(RespWriter::ok);
     }
 
@@ -44,12 +45,20 @@ final class TransactionCommands {
             throw new CommandException("ERR WATCH inside MULTI is not allowed");
         }
         List<byte[]> keys = arguments.keysFrom(1);
-        new PlanRunner.StatesReply(connection, request, keys) {
+        new PlanRunner.StatesReply(
+                connection,
+                request,
+                keys.stream().map(Operation.Get::withoutValue).toList()) {
             @Override
             public void states(List<@Nullable KeyState> states) {
-                for (int i = 0; i < keys.size(); i++) {
-                    KeyState state = states.get(i);
-                    queue.watch(keys.get(i), state == null ? 0 : state.revision());
+                try {
+                    for (int i = 0; i < keys.size(); i++) {
+                        KeyState state = states.get(i);
+                        queue.watch(keys.get(i), state == null ? 0 : state.revision());
+                    }
+                } catch (CommandException e) {
+                    reply(REPLY_BYTES, out -> out.error(e.reply()));
+                    return;
                 }
                 reply(REPLY_BYTES, RespWriter::ok);
             }
@@ -61,19 +70,18 @@ final class TransactionCommands {
         if (!queue.isOpen()) {
             throw new CommandException("ERR EXEC without MULTI");
         }
-        List<CommandQueue.Queued> commands = queue.queued();
-        Map<byte[], Long> watched = queue.watched();
-        boolean broken = queue.isBroken();
-        queue.end();
-        if (broken) {
-            throw new CommandException(CommandException.ABORTED + "because of previous errors.");
+        CommandQueue.Contents contents = queue.take();
+        Map<byte[], Long> watched = contents.watched();
+        if (watched == null) {
+            connection.answer(request, RespWriter::nilArray);
+            return;
         }
         List<Plan> plans = new ArrayList<>();
-        commands.forEach(queued -> plans.add(plan(connection, queued)));
+        contents.commands().forEach(queued -> plans.add(plan(connection, queued)));
         // Without an operation, nobody would check the watched keys.
         List<Operation> checks = watched.keySet().stream()
                 .limit(1)
-                .<Operation>map(Operation.Get::new)
+                .<Operation>map(Operation.Get::withoutValue)
                 .toList();
         Plan all = Plan.all(plans);
         connection.plans().run(request, all.operations().isEmpty() ? new Plan(checks, all.reply()) : all, watched);
@@ -89,6 +97,8 @@ final class TransactionCommands {
                             + queued.command().name().toUpperCase(Locale.ROOT) + " is not supported in a transaction"));
         } catch (CommandException e) {
             return Plan.reply(out -> out.error(e.reply()));
+        } catch (ServiceException e) {
+            return Plan.reply(out -> out.error(Errors.text(e)));
         }
     }
 }

@@ -25,7 +25,7 @@ class CommandDecoderTest {
                 case INPUT -> {
                     return commands;
                 }
-                case MEMORY -> decoder.grant(decoder.bytes());
+                case MEMORY -> decoder.grant(decoder.memoryBytes());
                 case COMMAND -> {
                     List<String> words = new ArrayList<>();
                     for (byte[] argument : decoder.take()) {
@@ -78,7 +78,7 @@ class CommandDecoderTest {
         ByteBuf in = Unpooled.copiedBuffer("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\nabc", ISO_8859_1);
         assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.MEMORY);
         assertThat(decoder.bytes()).isBetween(100_004L, 100_200L);
-        decoder.grant(decoder.bytes());
+        decoder.grant(decoder.memoryBytes());
         assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.INPUT);
     }
 

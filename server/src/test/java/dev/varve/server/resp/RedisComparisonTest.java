@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -108,7 +109,9 @@ class RedisComparisonTest {
             try {
                 replies.add(server.read());
             } catch (IOException e) {
-                replies.add(new Reply(e.toString(), List.of()));
+                // Waiting for each further reply would take minutes.
+                replies.addAll(Collections.nCopies(pipeline.size() - i, new Reply(e.toString(), List.of())));
+                break;
             }
         }
         sender.join();
@@ -158,7 +161,11 @@ class RedisComparisonTest {
                 || found.text().startsWith("-")
                 || wanted.text().equals("+QUEUED")
                 || found.text().equals("+QUEUED")) {
-            return wanted.equals(found);
+            // Redis repeats any bytes of an unknown command. Varve's errors are printable text.
+            String printable = wanted.text().replaceFirst("(?s)[^ -~].*", "");
+            return printable.equals(wanted.text())
+                    ? wanted.equals(found)
+                    : found.text().startsWith(printable);
         }
         return switch (name(command)) {
             case "HELLO" -> withoutServer(wanted).equals(withoutServer(found));

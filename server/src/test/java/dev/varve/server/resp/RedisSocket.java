@@ -21,7 +21,7 @@ public final class RedisSocket implements AutoCloseable {
     public RedisSocket(int port) throws IOException {
         socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.setTcpNoDelay(true);
-        socket.setSoTimeout(5_000);
+        socket.setSoTimeout(60_000);
         in = new BufferedInputStream(socket.getInputStream());
     }
 
@@ -49,6 +49,10 @@ public final class RedisSocket implements AutoCloseable {
 
     void write(byte[] bytes) throws IOException {
         socket.getOutputStream().write(bytes);
+    }
+
+    void endOutput() throws IOException {
+        socket.shutdownOutput();
     }
 
     String reply() throws IOException {

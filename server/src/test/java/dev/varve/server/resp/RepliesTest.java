@@ -225,7 +225,9 @@ class RepliesTest {
             }
             assertThat(client.call(command.toArray(String[]::new))).isEqualTo("+OK");
         }
-        assertThat(client.call("KEYS", "*")).startsWith("-ERR more than ").contains("Use SCAN");
+        assertThat(client.call("KEYS", "*"))
+                .startsWith("-ERR the matching keys need more memory")
+                .contains("--memory", "Use SCAN");
         assertThat(client.call("KEYS", "000001*")).startsWith("*1 $4096 000001");
     }
 

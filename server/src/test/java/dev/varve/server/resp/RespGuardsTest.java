@@ -1,25 +1,37 @@
 package dev.varve.server.resp;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.Timeouts;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.Durability;
+import dev.varve.storage.WriteBatch;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufAllocatorMetric;
 import io.netty.buffer.ByteBufAllocatorMetricProvider;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Clients that send bad input, or do not read their replies, disturb no other client. */
@@ -36,6 +48,7 @@ class RespGuardsTest {
         server = VarveServer.start(ServerOptions.builder(directory.resolve("data"))
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .requestMemoryBytes(64 << 20)
                 .build());
         other = connect();
     }
@@ -128,5 +141,188 @@ class RespGuardsTest {
             }
             sender.join();
         }
+    }
+
+    /** Sends everything before it reads a reply, as redis-py does. */
+    private static void sendPairs(RedisSocket client, int pairs, String value) throws IOException {
+        for (int i = 0; i < pairs; i++) {
+            client.sendAll(List.of(List.of("SET", "k" + i % 100, value), List.of("GET", "k" + i % 100)));
+        }
+    }
+
+    @Test
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aPipelineThatIsSentBeforeAnyReplyIsReadGetsAllReplies() throws Exception {
+        String value = "v".repeat(30_000);
+        try (RedisSocket client = connect()) {
+            sendPairs(client, 1000, value);
+            othersAreServed();
+            for (int i = 0; i < 1000; i++) {
+                assertThat(client.reply()).isEqualTo("+OK");
+                assertThat(client.reply()).isEqualTo("$30000 " + value);
+            }
+            assertThat(client.call("PING")).isEqualTo("+PONG");
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aPipelineBeyondTheLimitEndsWithAnErrorAfterTheRepliesOfWhatHasRun() throws Exception {
+        String value = "v".repeat(30_000);
+        try (RedisSocket client = connect()) {
+            for (int i = 0; i < 3000; i++) {
+                client.sendAll(List.of(List.of("INCR", "run"), List.of("ECHO", value)));
+            }
+            int run = 0;
+            String reply = client.reply();
+            for (; !reply.startsWith("-"); reply = client.reply()) {
+                run += reply.startsWith(":") ? 1 : 0;
+            }
+            assertThat(reply).contains("the pipeline is too long", "41943040 bytes", "--memory");
+            assertThat(other.call("INCRBY", "run", "0")).isEqualTo(":" + run);
+            assertThatThrownBy(client::reply).isInstanceOf(EOFException.class);
+        }
+        assertThat(other.call("SET", "large", "x".repeat(8_000_000))).isEqualTo("+OK");
+    }
+
+    @Test
+    void aClientThatEndsItsSideGetsTheRepliesOfAllCommands() throws Exception {
+        other.call("SET", "large", "x".repeat(30_000));
+        try (RedisSocket client = connect()) {
+            client.sendAll(Collections.nCopies(500, List.of("GET", "large")));
+            client.endOutput();
+            othersAreServed();
+            for (int i = 0; i < 500; i++) {
+                assertThat(client.reply()).hasSize(30_007);
+            }
+        }
+    }
+
+    @Test
+    void largeRepliesThatNobodyReadsWaitForMemory() throws Exception {
+        other.call("SET", "large", "x".repeat(8_000_000));
+        long before = memoryBytes();
+        List<RedisSocket> clients = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            clients.add(connect());
+            clients.getLast().send(List.of("GET", "large"));
+            othersAreServed();
+        }
+        assertThat(memoryBytes() - before).as("of 160 MB").isLessThan(100 << 20);
+        try (ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (Future<String> reply : readers.invokeAll(clients.stream()
+                    .<Callable<String>>map(client -> () -> {
+                        try (client) {
+                            return client.reply().substring(0, 10);
+                        }
+                    })
+                    .toList())) {
+                assertThat(reply.get()).isEqualTo("$8000000 x");
+            }
+        }
+    }
+
+    @Test
+    void pipelinedWritesThatReturnLargeValuesKeepTheirOrder() throws Exception {
+        String large = "x".repeat(100_000);
+        other.call("MSET", "a", large, "b", large + "b", "c", "small");
+        other.sendAll(List.of(
+                List.of("INCR", "n"),
+                List.of("GETSET", "a", "new"),
+                List.of("GETDEL", "b"),
+                List.of("GETDEL", "c"),
+                List.of("SET", "b", "after"),
+                List.of("APPEND", "a", "er"),
+                List.of("MGET", "a", "b", "c")));
+
+        assertThat(other.reply()).isEqualTo(":1");
+        assertThat(other.reply()).isEqualTo("$100000 " + large);
+        assertThat(other.reply()).isEqualTo("$100001 " + large + "b");
+        assertThat(other.reply()).isEqualTo("$5 small");
+        assertThat(other.reply()).isEqualTo("+OK");
+        assertThat(other.reply()).isEqualTo(":5");
+        assertThat(other.reply()).isEqualTo("*3 $5 newer $5 after $-1");
+    }
+
+    @Test
+    void aTransactionBeyondTheLimitIsDiscarded() throws Exception {
+        String value = "x".repeat(1 << 20);
+        other.call("MULTI");
+        for (int i = 0; i < 8; i++) {
+            assertThat(other.call("SET", "k" + i, value)).isEqualTo("+QUEUED");
+        }
+        assertThat(other.call("SET", "k8", value))
+                .startsWith("-ERR the transaction has ")
+                .contains("--max-batch-bytes");
+        assertThat(other.call("SET", "k9", value)).isEqualTo("+QUEUED");
+        assertThat(other.call("EXEC")).startsWith("-EXECABORT ");
+        assertThat(other.call("EXISTS", "k0", "k9")).isEqualTo(":0");
+    }
+
+    @Test
+    @Tag("proof")
+    void idleTransactionsGiveWayToRequestsThatWaitForMemory() throws Exception {
+        String value = "x".repeat(8_000_000);
+        List<RedisSocket> idle = new ArrayList<>();
+        for (int i = 0; i < 6; i++) {
+            idle.add(connect());
+            idle.getLast().call("MULTI");
+            assertThat(idle.getLast().call("SET", "idle", value)).isEqualTo("+QUEUED");
+        }
+        assertThat(other.call("SET", "large", value)).isEqualTo("+OK");
+        assertThat(idle.getFirst().call("EXEC")).startsWith("-EXECABORT ").contains("--memory");
+        for (RedisSocket client : idle) {
+            client.close();
+        }
+    }
+
+    @Test
+    void aWatchBeyondTheLimitLetsNoTransactionThrough() throws Exception {
+        List<String> watch = new ArrayList<>(List.of("WATCH"));
+        IntStream.rangeClosed(0, 65_535).forEach(i -> watch.add("k" + i));
+
+        assertThat(other.call(watch.toArray(String[]::new))).contains("the limit is 65535");
+        other.call("MULTI");
+        other.call("SET", "k0", "1");
+        assertThat(other.call("EXEC")).isEqualTo("*-1");
+    }
+
+    @Test
+    void errorsAreOneLineOfUtf8() throws Exception {
+        String name = new String("不上č\r\n\u001b".getBytes(UTF_8), ISO_8859_1);
+
+        String error = new String(other.call(name, "\u00ff").getBytes(ISO_8859_1), UTF_8);
+
+        assertThat(error).isEqualTo("-ERR unknown command '不上č   ', with args beginning with: '\ufffd'");
+        assertThat(other.call("PING")).isEqualTo("+PONG");
+    }
+
+    @Test
+    @Tag("proof")
+    void aSlowPatternEndsAtItsDeadline() throws Exception {
+        stop();
+        server = VarveServer.start(ServerOptions.builder(directory.resolve("other"))
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .timeouts(Timeouts.defaults().withRequest(Duration.ofSeconds(2)))
+                .readThreads(1)
+                .build());
+        other = connect();
+        for (int batch = 0; batch < 10; batch++) {
+            WriteBatch keys = new WriteBatch();
+            for (int i = 0; i < 1000; i++) {
+                keys.put(("a".repeat(4000) + batch + "/" + i).getBytes(UTF_8), new byte[0]);
+            }
+            server.store().write(keys, Durability.ACCEPTED);
+        }
+
+        assertThat(other.call("KEYS", "*".repeat(4097))).contains("the limit is 4096");
+        assertThat(other.call("KEYS", "*" + "a".repeat(2000) + "b"))
+                .startsWith("-LOADING ")
+                .contains("deadline");
+        assertThat(other.call("SCAN", "0", "COUNT", "1"))
+                .as("the only thread is free")
+                .startsWith("*2 ");
     }
 }

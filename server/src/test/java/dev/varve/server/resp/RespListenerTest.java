@@ -258,7 +258,8 @@ class RespListenerTest {
 
     @Test
     void idleConnectionsStayOpen() throws Exception {
-        Thread.sleep(1000); // More than three times the limit for HTTP.
+        assertThat(client.call("PING")).isEqualTo("+PONG");
+        Thread.sleep(1000); // More than three times the limits for HTTP.
         assertThat(client.call("PING")).isEqualTo("+PONG");
     }
 

@@ -104,6 +104,7 @@ class RespUsersTest {
     private enum Need {
         NOTHING,
         LOGIN,
+        MONITOR,
         READ,
         WRITE
     }
@@ -142,7 +143,7 @@ class RespUsersTest {
             login("time"),
             login("role"),
             login("wait 0 0"),
-            login("lastsave"),
+            entry("lastsave", new Needed(Need.MONITOR, "lastsave")),
             login("acl whoami"),
             login("module list"),
             login("script exists 0"),
@@ -243,6 +244,7 @@ class RespUsersTest {
         }
         boolean allowed = switch (need) {
             case NOTHING, LOGIN -> true;
+            case MONITOR -> List.of("monitor", "admin").contains(user);
             case READ -> List.of("reader", "writer", "admin").contains(user);
             case WRITE -> List.of("writer", "admin").contains(user);
         };

@@ -67,7 +67,7 @@ public final class ClusterAdmin {
     /** The cluster time of the last write in the last checkpoint of this node, in microseconds since 1970. */
     public long checkpointMicros() {
         try {
-            return served.checkpointMicros();
+            return Math.max(served.checkpointMicros(), 1000 * served.store().createdMillis());
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
         }

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class VisibleState implements Closeable {
 
+    /** A caller that must not wait gets no larger value. It has reserved no memory, and copying takes time, too. */
+    private static final int RESIDENT_BYTES_MAX = 64 << 10;
+
     private final VersionSet versions;
     private final SnapshotRegistry snapshots;
     private final ValueReader values;
@@ -99,8 +102,9 @@ final class VisibleState implements Closeable {
             if (entry == null || entry.isTombstone()) {
                 return null;
             }
-            byte[] value =
-                    entry.isCold() ? null : values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
+            byte[] value = entry.isCold() || (resident && entry.valueLength() > RESIDENT_BYTES_MAX)
+                    ? null
+                    : values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
             return value == null
                     ? StateMachine.Found.COLD
                     : new StateMachine.Found(value, entry.revision(), entry.deadlineMicros());

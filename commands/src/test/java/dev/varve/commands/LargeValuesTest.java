@@ -1,0 +1,167 @@
+package dev.varve.commands;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Transaction;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.Durability;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Short commands that name large values. One write may use 10,000 bytes here, and all together 20,000. */
+class LargeValuesTest {
+
+    private static final int KEYS = 20;
+
+    private final FakeLog log = new FakeLog();
+    private final ManualExecutor coldReads = new ManualExecutor();
+    private final WriteSequencer sequencer;
+
+    LargeValuesTest() {
+        log.limits = new ValueLimits(5000, 10_000);
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 20_000, 1000));
+        for (int i = 0; i < KEYS; i++) {
+            log.preload(key(i), new byte[4000]);
+        }
+    }
+
+    private static byte[] key(int number) {
+        return ("k" + number).getBytes(UTF_8);
+    }
+
+    private void makeCold(boolean cold) {
+        IntStream.range(0, KEYS).forEach(i -> log.setCold(key(i), cold));
+    }
+
+    private static Transaction onAllKeys(IntFunction<Operation> operation) {
+        return new Transaction(IntStream.range(0, KEYS).mapToObj(operation).toList());
+    }
+
+    private Answer submit(Command command) {
+        Answer answer = new Answer();
+        sequencer.submit(command, Durability.MAJORITY, answer);
+        return answer;
+    }
+
+    private Answer finish(Transaction transaction) {
+        Answer answer = submit(Command.transact(List.of(), transaction));
+        nothingIsLeftInFlight();
+        return answer;
+    }
+
+    @AfterEach
+    void nothingIsLeftInFlight() {
+        while (coldReads.size() > 0 || log.apply() || log.report()) {
+            coldReads.runAll();
+        }
+        SequencerStats stats = sequencer.stats();
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void operationsThatNeedNoValueReadNone(boolean cold) {
+        makeCold(cold);
+        Transaction transaction = onAllKeys(i -> switch (i % 4) {
+            case 0 -> new Operation.Delete(key(i), null);
+            case 1 -> Operation.Get.withoutValue(key(i));
+            case 2 -> new Operation.Set(key(i), key(i), Expiry.KEEP, Operation.Set.Only.PRESENT, null, false);
+            default -> new Operation.SetAllIfAbsent(List.of(key(i)), List.of(key(i)));
+        });
+
+        assertThat(finish(transaction).committed).isPositive();
+        assertThat(log.valueReads).isZero();
+        assertThat(log.applied(key(0))).isNull();
+    }
+
+    @Test
+    void aLengthDecidesAConditionOrACounterWithoutTheValue() {
+        makeCold(true);
+        Answer compared = submit(
+                Command.writeIf(List.of(new Condition.ValueIs(key(0), key(0))), new WriteBatch().delete(key(0))));
+        Answer counted = submit(Command.increment(key(1), 1));
+        int lookups = log.valueReads;
+        nothingIsLeftInFlight();
+
+        assertThat(compared.failedCondition).isZero();
+        assertThat(counted.failure).extracting(StoreException::kind).isEqualTo(StoreException.Kind.NOT_A_NUMBER);
+        assertThat(log.valueReads).isEqualTo(lookups);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aWriteThatUsesTooManyBytesIsRefused(boolean cold) {
+        makeCold(cold);
+        long revision = log.revision();
+        byte[] one = new byte[1];
+
+        assertThat(finish(onAllKeys(i -> new Operation.Delete(key(i), null, true))).failure)
+                .hasMessageContainingAll("would read", "10000", "--max-batch-bytes");
+        assertThat(finish(onAllKeys(i -> new Operation.Get(key(0)))).failure).hasMessageContaining("would return");
+        assertThat(finish(onAllKeys(i -> new Operation.WriteAt(key(KEYS + i), 4000, one))).failure)
+                .hasMessageContaining("would store");
+        assertThat(finish(new Transaction(Collections.nCopies(100, new Operation.Append(key(0), one)))).failure)
+                .hasMessageContaining("too often");
+        assertThat(log.revision()).isEqualTo(revision);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void writesWaitForMemoryAndKeepTheirOrder(boolean cold) {
+        makeCold(cold);
+        List<Answer> answers = new ArrayList<>();
+        for (int i = 0; i < 2 * KEYS; i++) {
+            answers.add(submit(Command.transact(
+                    List.of(), new Transaction(List.of(new Operation.Append(key(i % KEYS), new byte[] {
+                        (byte) (i / KEYS + 1)
+                    }))))));
+            coldReads.runAll();
+        }
+
+        assertThat(log.pending()).as("each has the old and the new value").isEqualTo(2);
+        nothingIsLeftInFlight();
+        assertThat(answers).allMatch(answer -> answer.committed > 0);
+        for (int i = 0; i < KEYS; i++) {
+            assertThat(Objects.requireNonNull(log.applied(key(i))).value())
+                    .hasSize(4002)
+                    .endsWith(1, 2);
+        }
+    }
+
+    @Test
+    void writesThatWaitForMemoryFailWhenLeadershipIsLost() {
+        List<Answer> answers = IntStream.range(0, KEYS)
+                .mapToObj(i -> submit(
+                        Command.transact(List.of(), new Transaction(List.of(new Operation.Append(key(i), key(i)))))))
+                .toList();
+
+        sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "another node leads"));
+
+        assertThat(answers.getLast().failure).hasMessage("another node leads");
+    }
+
+    @Test
+    void nothingIsWrittenIfTheSenderHasNoMemoryForTheResults() {
+        Transaction transaction =
+                new Transaction(List.of(new Operation.Delete(key(0), null, true), new Operation.DeleteAll()), 3999);
+
+        finish(transaction);
+
+        assertThat(transaction.results()).containsExactly(new Result(Result.Failure.RESULTS_TOO_LARGE, 4000, null));
+        assertThat(log.applied(key(0))).isNotNull();
+    }
+}

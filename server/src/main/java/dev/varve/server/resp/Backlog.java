@@ -1,0 +1,128 @@
+package dev.varve.server.resp;
+
+import dev.varve.server.net.MemoryShare;
+import io.netty.buffer.ByteBuf;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The commands and replies that pile up while a client does not read. Some clients send a whole pipeline before they
+ * read a reply, so the server has to go on reading, or both would wait for ever.
+ *
+ * <p>It can keep the commands, or run them and keep their replies. Either can be far larger than the other. So commands
+ * run only while they take more memory than the replies. Used only on the connection's event loop.
+ */
+final class Backlog {
+
+    /** Every connection may have so many unsent bytes; its socket counts as writable up to there. */
+    private static final long FREE_BYTES = 128 << 10;
+
+    /** Room for one more read from the socket, or one more small reply. */
+    private static final long STEP_BYTES = 64 << 10;
+
+    /** A smaller backlog waits for memory, since the client is not the cause if there is none. */
+    private static final long GIVEN_UP_BYTES_MIN = 1 << 20;
+
+    /** A client that reads nothing for so long is waiting until it can send. */
+    private static final long STUCK_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final RespConnection connection;
+    private final MemoryShare share;
+    private final Deque<ByteBuf> input = new ArrayDeque<>(0);
+
+    /** The memory of {@link #input}. */
+    private long inputBytes;
+
+    /** The memory for the reply to a write that has not ended. */
+    private long expectedBytes;
+
+    Backlog(RespConnection connection) {
+        this.connection = connection;
+        this.share = new MemoryShare(connection.loop().network().memory());
+    }
+
+    // ---- Commands ----
+
+    boolean hasInput() {
+        return !input.isEmpty();
+    }
+
+    void add(ByteBuf bytes) {
+        input.add(bytes);
+        inputBytes += bytes.capacity();
+    }
+
+    /** Returns the oldest input, which the caller must release; null if there is none. */
+    @Nullable
+    ByteBuf poll() {
+        ByteBuf bytes = input.poll();
+        inputBytes -= bytes == null ? 0 : bytes.capacity();
+        return bytes;
+    }
+
+    void dropInput() {
+        input.forEach(ByteBuf::release);
+        input.clear();
+        inputBytes = 0;
+    }
+
+    /** Returns whether the socket should be read although no command can begin. */
+    boolean takesInput() {
+        return !connection.channel().isWritable() && share.tryHold(neededBytes() + STEP_BYTES, false);
+    }
+
+    /** Returns whether a command should run although the client does not read. */
+    boolean takesReplies() {
+        return inputBytes > connection.unsentBytes() && share.tryHold(neededBytes() + STEP_BYTES, false);
+    }
+
+    /** Returns whether the backlog cannot grow or is in the way, while its client waits to send more. */
+    boolean isStuck(long now) {
+        return hasInput()
+                && share.heldBytes() >= GIVEN_UP_BYTES_MIN
+                && connection.stalledNanos(now) > STUCK_NANOS
+                && (share.isWanted() || !takesInput());
+    }
+
+    // ---- Replies ----
+
+    /** Keeps the memory of the current command until its reply is sent. */
+    void keepLease() {
+        share.takeFrom(connection.reader());
+    }
+
+    /** Reserves memory for the reply to a write, in place of an earlier one. Returns false if there is none. */
+    boolean expect(long bytes, boolean urgent) {
+        expectedBytes = 0;
+        if (!share.tryHold(neededBytes() + bytes, urgent)) {
+            return false;
+        }
+        expectedBytes = bytes;
+        return true;
+    }
+
+    /** The expected reply has been written. */
+    void arrived() {
+        expectedBytes = 0;
+    }
+
+    /** Frees the memory of what has been run or sent. */
+    void trim() {
+        if (share.heldBytes() > 0) {
+            share.reduce(neededBytes() + (hasInput() ? STEP_BYTES : 0));
+        }
+    }
+
+    /** Frees everything, because the connection is closed. */
+    void close() {
+        dropInput();
+        expectedBytes = 0;
+        share.reduce(0);
+    }
+
+    private long neededBytes() {
+        return expectedBytes + Math.max(0, inputBytes + connection.unsentBytes() - FREE_BYTES);
+    }
+}

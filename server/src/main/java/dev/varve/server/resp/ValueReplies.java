@@ -1,0 +1,124 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.operations.Operation;
+import dev.varve.service.ServiceException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The unanswered writes of a connection whose replies have stored values, such as {@code GETDEL}. The memory for such a
+ * reply must be there before the write is made, but its size is known only to the leader.
+ *
+ * <p>So a write is first submitted with a small limit. If its values are larger, the leader changes nothing and reports
+ * their size. The write is submitted again when its reply is the next one and has its memory. Later writes of the same
+ * keys wait, which keeps their order. Used only on the connection's event loop.
+ */
+final class ValueReplies {
+
+    /** The limit for a write that follows other unanswered ones. All of them fit into a writable socket's buffer. */
+    private static final int PIPELINED_BYTES_MAX = 1 << 10;
+
+    /** A postponed write cannot take effect, so it has no deadline at which its outcome would be unknown. */
+    private static final long NEVER_NANOS = TimeUnit.DAYS.toNanos(365);
+
+    private record Postponed(TransactionReply reply, int valueBytes, long sinceNanos) {}
+
+    private final RespConnection connection;
+    private final Set<ByteBuffer> keys = new HashSet<>();
+    private final List<Postponed> postponed = new ArrayList<>(0);
+
+    /** Whether one of the writes deletes all keys. */
+    private boolean allKeys;
+
+    private boolean closed;
+
+    ValueReplies(RespConnection connection) {
+        this.connection = connection;
+    }
+
+    /** Returns whether a write has to wait until these are answered. */
+    boolean blocks(Plan plan) {
+        if (keys.isEmpty()) {
+            return false;
+        }
+        for (Operation operation : plan.operations()) {
+            if (allKeys
+                    || operation instanceof Operation.DeleteAll
+                    || operation.keys().stream().map(ByteBuffer::wrap).anyMatch(keys::contains)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Adds a write whose reply is not queued yet. Returns the limit with which it is submitted. */
+    int add(Plan plan) {
+        for (Operation operation : plan.operations()) {
+            allKeys |= operation instanceof Operation.DeleteAll;
+            operation.keys().forEach(key -> keys.add(ByteBuffer.wrap(key)));
+        }
+        return connection.allAnswered() ? PendingRead.SMALL_BYTES_MAX : PIPELINED_BYTES_MAX;
+    }
+
+    /** Removes a write whose reply is being sent. */
+    void remove(Plan plan) {
+        for (Operation operation : plan.operations()) {
+            allKeys &= !(operation instanceof Operation.DeleteAll);
+            operation.keys().forEach(key -> keys.remove(ByteBuffer.wrap(key)));
+        }
+        connection.backlog().arrived();
+    }
+
+    /** Takes a write that was not made, because its reply needs so much memory. */
+    void postpone(TransactionReply reply, int valueBytes) {
+        if (closed || reply.problem() != null) { // Its deadline has passed.
+            giveUp(reply);
+            return;
+        }
+        long now = connection.loop().now();
+        reply.waitUntil(now + NEVER_NANOS);
+        postponed.add(new Postponed(reply, valueBytes, now));
+        proceed(false);
+    }
+
+    /**
+     * Submits the postponed write whose reply is the next one, if there is memory for it.
+     *
+     * @param urgent whether it has waited, and may pass other requests
+     */
+    void proceed(boolean urgent) {
+        for (int i = 0; i < postponed.size(); i++) {
+            Postponed next = postponed.get(i);
+            if (!connection.isNext(next.reply)) {
+                continue;
+            }
+            long now = connection.loop().now();
+            if (connection.hasRoomForAnswers() && connection.backlog().expect(next.valueBytes, urgent)) {
+                postponed.remove(i);
+                next.reply.waitUntil(now + PlanRunner.WRITE_NANOS);
+                next.reply.submit(next.valueBytes);
+            } else if (now - next.sinceNanos > connection.requestNanos()) {
+                postponed.remove(i);
+                giveUp(next.reply);
+            }
+            return;
+        }
+    }
+
+    /** Ends the postponed writes, which frees the memory of their commands. */
+    void close() {
+        closed = true;
+        postponed.forEach(each -> giveUp(each.reply));
+        postponed.clear();
+    }
+
+    private static void giveUp(TransactionReply reply) {
+        reply.failed(new ServiceException(
+                ServiceException.Kind.OVERLOADED,
+                "no memory became free for the reply (--memory); nothing was changed"));
+    }
+}
