@@ -100,7 +100,7 @@ public final class ExportCommand implements Callable<Integer> {
         long started = console.ticker().nanos();
         Progress progress = Progress.start(console, "export", -1, " MiB", 1 << 20);
         Exporter exporter;
-        try (VarveClient client = connection.connect();
+        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait));
                 Sink sink = open();
                 progress) {
             Outage outage = new Outage(wait, console.ticker(), progress::say);

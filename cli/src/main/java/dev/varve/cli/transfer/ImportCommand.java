@@ -8,7 +8,6 @@ import dev.varve.cli.Paths;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
-import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -41,7 +40,6 @@ import picocli.CommandLine.Option;
 public final class ImportCommand implements Callable<Integer> {
 
     private static final int PARALLEL_MAX = 1024;
-    private static final Duration SILENT_RETRIES_MAX = Duration.ofSeconds(1);
 
     private final Console console;
 
@@ -90,15 +88,9 @@ public final class ImportCommand implements Callable<Integer> {
         Usage.unlessWithin("--parallel", parallel, 1, PARALLEL_MAX, Object::toString);
         try (Source items = source.open(console, connection, wait, keepGoing);
                 Journal journal = journal(source.fingerprint(items));
-                VarveClient client = connection.connect(
-                        connection.url(), ClientOptions.defaults().withRetryFor(silentRetries()))) {
+                VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
             return run(items, journal, client);
         }
-    }
-
-    /** How long the client repeats a request by itself. Longer outages are reported. */
-    private Duration silentRetries() {
-        return wait.compareTo(SILENT_RETRIES_MAX) < 0 ? wait : SILENT_RETRIES_MAX;
     }
 
     private int run(Source items, Journal journal, VarveClient client) throws IOException {

@@ -1,6 +1,7 @@
 package dev.varve.cli.transfer;
 
 import dev.varve.cli.Durations;
+import dev.varve.client.ClientOptions;
 import dev.varve.client.InterruptedAnswerException;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.OverloadedException;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 final class Outage {
 
     private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration SILENT_RETRIES_MAX = Duration.ofSeconds(1);
     private static final int DISK_FULL = 507;
 
     private final Duration wait;
@@ -37,6 +39,12 @@ final class Outage {
         this.wait = wait;
         this.ticker = ticker;
         this.say = say;
+    }
+
+    /** Options by which a client repeats a request only briefly by itself, so that longer outages are reported. */
+    static ClientOptions clientOptions(Duration wait) {
+        return ClientOptions.defaults()
+                .withRetryFor(wait.compareTo(SILENT_RETRIES_MAX) < 0 ? wait : SILENT_RETRIES_MAX);
     }
 
     /** A request was answered: the server is there. */

@@ -11,10 +11,13 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketException;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
@@ -35,7 +38,21 @@ final class RedisConnection implements AutoCloseable {
     private final OutputStream out;
 
     /** An error that Redis replied, such as {@code WRONGTYPE ...}. */
-    record Refusal(String message) {}
+    record Refusal(String message) {
+        /** Whether the user may send the command, but not with this key. */
+        boolean isAboutKey() {
+            return message.startsWith("NOPERM") && message.contains(" to access ");
+        }
+    }
+
+    /** Redis has ended the TLS handshake, although the client had no objection to its certificate. */
+    static final class HandshakeRejectedException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        HandshakeRejectedException(IOException cause) {
+            super(cause);
+        }
+    }
 
     private RedisConnection(Socket socket) throws IOException {
         this.socket = socket;
@@ -46,7 +63,7 @@ final class RedisConnection implements AutoCloseable {
     /**
      * Connects, logs in and selects the database.
      *
-     * @param tls whom to trust with {@code rediss://}; null for those whom the JDK trusts
+     * @param tls the settings for {@code rediss://}; null for those of the JDK
      * @param timeout for the connection and for each reply
      * @throws Failure if Redis refuses that
      */
@@ -61,6 +78,9 @@ final class RedisConnection implements AutoCloseable {
                 socket = encrypted(socket, address, tls);
             }
             RedisConnection connection = new RedisConnection(socket);
+            if (socket instanceof SSLSocket encrypted) {
+                connection.shakeHands(encrypted);
+            }
             String user = address.user();
             String password = address.password();
             if (password != null && user != null) {
@@ -85,8 +105,16 @@ final class RedisConnection implements AutoCloseable {
         SSLParameters parameters = encrypted.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS"); // The certificate must be one for this host.
         encrypted.setSSLParameters(parameters);
-        encrypted.startHandshake();
         return encrypted;
+    }
+
+    private void shakeHands(SSLSocket encrypted) throws IOException {
+        try {
+            encrypted.startHandshake();
+            ask("PING"); // In TLS 1.3, only the first exchange shows whether the server has accepted the client.
+        } catch (SSLException | SocketException | EOFException e) {
+            throw e.getCause() instanceof CertificateException ? e : new HandshakeRejectedException(e);
+        }
     }
 
     /** Writes a command into the buffer. */
@@ -112,17 +140,23 @@ final class RedisConnection implements AutoCloseable {
      */
     @Nullable
     Object call(String... command) throws IOException {
+        Object reply = ask(command);
+        if (reply instanceof Refusal refusal) {
+            throw refused(refusal);
+        }
+        return reply;
+    }
+
+    /** Sends a command and returns its reply, which may be a {@link Refusal}. */
+    @Nullable
+    Object ask(String... command) throws IOException {
         byte[][] arguments = new byte[command.length][];
         for (int i = 0; i < command.length; i++) {
             arguments[i] = command[i].getBytes(UTF_8);
         }
         send(arguments);
         flush();
-        Object reply = receive();
-        if (reply instanceof Refusal refusal) {
-            throw refused(refusal);
-        }
-        return reply;
+        return receive();
     }
 
     static Failure refused(Refusal refusal) {

@@ -15,13 +15,12 @@ import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Keys come in pages of {@code SCAN}. The types and lengths of a page are asked for together, then values in groups
  * of bounded size, each value in one transaction with the time that its key has left. If the connection breaks, it goes
  * on at the same cursor, which another process of Redis would not understand.
+ *
+ * <p>The masters of a cluster are read one after the other. Before and after each scan, the server must show that it
+ * has all its keys: see {@link RedisInfo#requireData} and {@link RedisCluster#requireSameSlots}.
  */
 final class RedisSource implements Source {
 
@@ -40,13 +42,15 @@ final class RedisSource implements Source {
     private static final int NAMED_MAX = 5;
     private static final Duration PAUSE = Duration.ofMillis(250);
 
-    private static final Pattern RUN_ID = Pattern.compile("(?m)^run_id:(\\w+)");
-    private static final Pattern IN_CLUSTER = Pattern.compile("(?m)^cluster_enabled:1");
-    private static final Pattern DATABASE = Pattern.compile("(?m)^db([0-9]+):keys=([0-9]+)");
+    /** In place of the type of a key that the user may not read. */
+    private static final String FORBIDDEN = "forbidden";
+
+    /** The reply to {@code PTTL} if the key does not exist. */
+    private static final long NO_KEY = -2;
 
     /** Opens a connection. */
     interface Connector {
-        RedisConnection connect() throws IOException;
+        RedisConnection connect(RedisAddress node) throws IOException;
     }
 
     /** A string whose value is to be read. */
@@ -54,14 +58,23 @@ final class RedisSource implements Source {
 
     private final RedisAddress address;
     private final Connector connector;
+    private final byte @Nullable [] match;
     private final byte[] prefix;
     private final Duration wait;
     private final Ticker ticker;
     private final Consumer<String> say;
 
+    /** Null for a single server. */
+    private final @Nullable RedisCluster cluster;
+    /** The servers that are not read completely. The connection leads to the first one. */
+    private final Deque<RedisAddress> nodes = new ArrayDeque<>();
+
     private RedisConnection redis;
-    private String info = "";
-    private long size = -1;
+    private RedisInfo info;
+    /** Whether the user may send {@code MULTI}. One with only {@code +@read} may not. */
+    private boolean hasTransactions;
+
+    private long size;
     private byte[] cursor = "0".getBytes(UTF_8);
     private boolean isScanned;
     private final Deque<Sized> waiting = new ArrayDeque<>();
@@ -71,61 +84,108 @@ final class RedisSource implements Source {
 
     private final Map<String, Long> others = new TreeMap<>();
     private final List<String> named = new ArrayList<>();
+    private long forbidden;
+    private final List<String> namedForbidden = new ArrayList<>();
 
     /**
      * Connects.
      *
+     * @param match the pattern of the keys; null for all
      * @param wait how long Redis may be away, once it was there
      * @param say tells people when it is
      */
     RedisSource(
             RedisAddress address,
             Connector connector,
+            byte @Nullable [] match,
             byte[] prefix,
             Duration wait,
             Ticker ticker,
             Consumer<String> say) {
         this.address = address;
         this.connector = connector;
+        this.match = match;
         this.prefix = prefix;
         this.wait = wait;
         this.ticker = ticker;
         this.say = say;
+        this.redis = connect(address);
         try {
-            this.redis = connector.connect();
-        } catch (IOException e) {
-            throw unreachable(e);
-        }
-        try {
-            info = info();
-            size = redis.call("DBSIZE") instanceof Long count ? count : -1L;
+            info = RedisInfo.of(redis, address);
+            cluster = info.isInCluster() ? RedisCluster.of(redis, address) : null;
+            nodes.addAll(cluster == null ? List.of(address) : cluster.masters().keySet());
+            // Each node is checked before anything is imported. The connection stays with the first one.
+            for (RedisAddress node : nodes.reversed()) {
+                begin(node);
+                size = size >= 0 && match == null && redis.ask("DBSIZE") instanceof Long count ? size + count : -1;
+            }
         } catch (IOException e) {
             close();
-            throw unreachable(e);
+            throw unreachable(address, e);
         } catch (RuntimeException e) {
             close();
             throw e;
         }
     }
 
-    private Failure unreachable(IOException cause) {
-        return new Failure("Cannot connect to " + address + ": " + describe(cause) + ".", cause);
+    private RedisConnection connect(RedisAddress node) {
+        try {
+            return connector.connect(node);
+        } catch (IOException e) {
+            throw unreachable(node, e);
+        }
+    }
+
+    /** Prepares the scan of a node. */
+    private void begin(RedisAddress node) {
+        try {
+            if (!node.equals(info.address())) {
+                redis.close();
+                redis = connect(node);
+                info = RedisInfo.of(redis, node);
+            }
+            requireAllKeys(info);
+            hasTransactions = !(redis.ask("MULTI") instanceof Refusal);
+            if (hasTransactions) {
+                redis.call("EXEC");
+            }
+        } catch (IOException e) {
+            throw unreachable(node, e);
+        }
+        cursor = "0".getBytes(UTF_8);
+        isScanned = false;
+    }
+
+    /** Checks the node that was scanned, and goes on to the next one. */
+    private void finish() throws IOException {
+        requireAllKeys(RedisInfo.of(redis, info.address()));
+        nodes.removeFirst();
+        if (!nodes.isEmpty()) {
+            begin(nodes.getFirst());
+        }
+    }
+
+    private void requireAllKeys(RedisInfo now) throws IOException {
+        if (cluster != null) {
+            cluster.requireSameSlots(redis, now.address());
+        }
+        now.requireData();
+    }
+
+    private static Failure unreachable(RedisAddress node, IOException cause) {
+        return new Failure("Cannot connect to " + node + ": " + describe(cause) + ".", cause);
     }
 
     private static String describe(IOException e) {
         return switch (e) {
             case UnknownHostException _ -> "the host is unknown";
+            case RedisConnection.HandshakeRejectedException _ ->
+                "the server ended the TLS handshake. By default, Redis demands a client certificate (tls-auth-clients)."
+                        + " With --redis-tls-cert and --redis-tls-key, give one from an authority in its tls-ca-cert-file";
             case SSLHandshakeException _ ->
                 "its certificate is not for this host, or from an authority that --tls-ca does not name";
             default -> IoErrors.describe(e);
         };
-    }
-
-    /** What the server says about itself; nothing if this user may not know. */
-    private String info() throws IOException {
-        redis.send("INFO".getBytes(UTF_8));
-        redis.flush();
-        return redis.receive() instanceof byte[] text ? new String(text, UTF_8) : "";
     }
 
     @Override
@@ -145,30 +205,25 @@ final class RedisSource implements Source {
 
     @Override
     public List<String> remarks() {
-        List<String> remarks = new ArrayList<>();
-        if (IN_CLUSTER.matcher(info).find()) {
-            remarks.add("This is a node of a Redis cluster, which has only some of the keys. Import from each master.");
-        }
-        Matcher database = DATABASE.matcher(info);
-        while (database.find()) {
-            if (Integer.parseInt(database.group(1)) != address.database()) {
-                remarks.add("Another database has " + database.group(2) + " keys: " + address.other(database.group(1)));
-            }
-        }
-        return remarks;
+        return cluster == null
+                ? info.otherDatabases()
+                : List.of("This is a Redis Cluster. Import reads its "
+                        + cluster.masters().size() + " masters.");
     }
 
     @Override
     public @Nullable Item next() throws IOException {
         while (items.isEmpty()) {
-            if (waiting.isEmpty() && isScanned) {
+            if (nodes.isEmpty()) {
                 return null;
             }
             try {
-                if (waiting.isEmpty()) {
+                if (!waiting.isEmpty()) {
+                    read();
+                } else if (!isScanned) {
                     scan();
                 } else {
-                    read();
+                    finish();
                 }
             } catch (IOException e) {
                 reconnect(e);
@@ -179,7 +234,12 @@ final class RedisSource implements Source {
 
     /** Reads a page of keys. Nothing is noted before all replies are there, so that it can be repeated. */
     private void scan() throws IOException {
-        redis.send("SCAN".getBytes(UTF_8), cursor, "COUNT".getBytes(UTF_8), ("" + PAGE_KEYS).getBytes(UTF_8));
+        List<byte[]> command = new ArrayList<>(
+                List.of("SCAN".getBytes(UTF_8), cursor, "COUNT".getBytes(UTF_8), ("" + PAGE_KEYS).getBytes(UTF_8)));
+        if (match != null) {
+            command.addAll(List.of("MATCH".getBytes(UTF_8), match));
+        }
+        redis.send(command.toArray(byte[][]::new));
         redis.flush();
         if (!(checked(redis.receive()) instanceof List<?> page
                 && page.size() == 2
@@ -196,7 +256,8 @@ final class RedisSource implements Source {
         List<String> types = new ArrayList<>();
         List<Long> lengths = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
-            types.add(String.valueOf(checked(redis.receive())));
+            Object type = redis.receive();
+            types.add(isForbidden(type) ? FORBIDDEN : String.valueOf(checked(type)));
             lengths.add(redis.receive() instanceof Long length ? length : 0L);
         }
         for (int i = 0; i < keys.size(); i++) {
@@ -215,9 +276,15 @@ final class RedisSource implements Source {
         if (type.equals("none")) {
             return; // It has ended.
         }
-        others.merge(type, 1L, Long::sum);
-        if (named.size() < NAMED_MAX) {
-            named.add(Keys.show(key));
+        List<String> examples = named;
+        if (type.equals(FORBIDDEN)) {
+            forbidden++;
+            examples = namedForbidden;
+        } else {
+            others.merge(type, 1L, Long::sum);
+        }
+        if (examples.size() < NAMED_MAX) {
+            examples.add(Keys.show(key));
         }
     }
 
@@ -238,18 +305,19 @@ final class RedisSource implements Source {
             return;
         }
         for (Sized string : group) {
-            redis.send("MULTI".getBytes(UTF_8));
+            if (hasTransactions) {
+                redis.send("MULTI".getBytes(UTF_8));
+            }
             redis.send("GET".getBytes(UTF_8), string.key());
             redis.send("PTTL".getBytes(UTF_8), string.key());
-            redis.send("EXEC".getBytes(UTF_8));
+            if (hasTransactions) {
+                redis.send("EXEC".getBytes(UTF_8));
+            }
         }
         redis.flush();
         List<List<?>> replies = new ArrayList<>();
         for (int i = 0; i < group.size(); i++) {
-            for (int queued = 0; queued < 3; queued++) {
-                checked(redis.receive());
-            }
-            replies.add(checked(redis.receive()) instanceof List<?> both && both.size() == 2 ? both : List.of("", ""));
+            replies.add(receiveValueAndTime());
         }
         for (int i = 0; i < group.size(); i++) {
             add(
@@ -259,9 +327,39 @@ final class RedisSource implements Source {
         }
     }
 
+    /** Returns the replies to {@code GET} and {@code PTTL} of one key. */
+    private List<?> receiveValueAndTime() throws IOException {
+        if (hasTransactions) {
+            checked(redis.receive());
+        }
+        List<?> both = Arrays.asList(redis.receive(), redis.receive());
+        if (!hasTransactions) {
+            return both;
+        }
+        Object executed = redis.receive();
+        boolean wasQueued = both.stream().noneMatch(Refusal.class::isInstance);
+        return wasQueued && checked(executed) instanceof List<?> results && results.size() == 2 ? results : both;
+    }
+
+    private static boolean isForbidden(@Nullable Object reply) {
+        return reply instanceof Refusal refusal && refusal.isAboutKey();
+    }
+
     private void add(byte[] key, @Nullable Object value, @Nullable Object millisLeft) {
-        if (!(value instanceof byte[] bytes) || !(millisLeft instanceof Long millis)) {
-            leaveOut(key, value instanceof Refusal ? "changed" : "none");
+        if (isForbidden(value)) {
+            leaveOut(key, FORBIDDEN);
+            return;
+        }
+        if (value instanceof Refusal refusal && refusal.message().startsWith("WRONGTYPE")) {
+            leaveOut(key, "changed");
+            return;
+        }
+        checked(value);
+        if (!(checked(millisLeft) instanceof Long millis)) {
+            throw new Failure("Redis answers PTTL in another form.");
+        }
+        if (!(value instanceof byte[] bytes) || millis == NO_KEY) {
+            leaveOut(key, "none");
             return;
         }
         byte[] whole = Prefix.add(prefix, key);
@@ -289,19 +387,19 @@ final class RedisSource implements Source {
     /** Connects again, to the same process. */
     private void reconnect(IOException cause) throws IOException {
         redis.close();
-        say.accept("The connection to " + address + " is broken: " + describe(cause) + ". Retrying for up to "
+        RedisAddress node = info.address();
+        say.accept("The connection to " + node + " is broken: " + describe(cause) + ". Retrying for up to "
                 + Durations.show(wait) + ".");
         long began = ticker.nanos();
         IOException last = cause;
         do {
             try {
                 Thread.sleep(PAUSE);
-                redis = connector.connect();
-                String now = info();
-                if (!now.isEmpty() && runId(now).equals(runId(info))) { // Varve has no such ID, but checks the cursor.
+                redis = connector.connect(node);
+                if (RedisInfo.of(redis, node).isSameProcess(info)) {
                     return;
                 }
-                throw new Failure(address + " was restarted meanwhile.");
+                throw new Failure(node + " was restarted meanwhile.");
             } catch (IOException e) {
                 last = e;
             } catch (InterruptedException e) {
@@ -309,17 +407,12 @@ final class RedisSource implements Source {
                 throw new IOException("interrupted", e);
             }
         } while (ticker.nanos() - began < wait.toNanos());
-        throw unreachable(last);
-    }
-
-    private static String runId(String info) {
-        Matcher id = RUN_ID.matcher(info);
-        return id.find() ? id.group(1) : "";
+        throw unreachable(node, last);
     }
 
     @Override
     public boolean isWhole() {
-        return others.isEmpty();
+        return others.isEmpty() && forbidden == 0;
     }
 
     @Override
@@ -330,6 +423,10 @@ final class RedisSource implements Source {
             others.forEach((type, count) -> counts.add(count + " " + type));
             findings.add("Left out, because they are not strings: " + String.join(", ", counts) + ", such as "
                     + String.join(", ", named) + ".");
+        }
+        if (forbidden > 0) {
+            findings.add("Left out, because this user may not read them: " + forbidden + " keys, such as "
+                    + String.join(", ", namedForbidden) + ". Select the user's own keys with --match.");
         }
         return findings;
     }

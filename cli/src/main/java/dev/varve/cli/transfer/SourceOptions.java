@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
+import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -52,6 +53,9 @@ final class SourceOptions {
     @Mixin
     private CsvOptions csv = new CsvOptions();
 
+    @Mixin
+    private RedisOptions redis = new RedisOptions();
+
     /** The source as messages name it, without a password. */
     String name() {
         return isRedis() ? RedisAddress.parse(source, null).toString() : source;
@@ -74,6 +78,9 @@ final class SourceOptions {
         byte[] prefixBytes = prefixBytes();
         if (isRedis()) {
             return redis(console, connection, wait, prefixBytes);
+        }
+        if (redis.isGiven()) {
+            throw new Usage("--match, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
         }
         Path path = Path.of(source);
         if (!source.equals("-") && !Files.exists(path)) {
@@ -107,9 +114,11 @@ final class SourceOptions {
             throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
         }
         RedisAddress address = RedisAddress.parse(source, console.environment().get("REDISCLI_AUTH"));
+        SSLContext tls = redis.tls(address, connection);
         return new RedisSource(
                 address,
-                () -> RedisConnection.open(address, connection.tls(), connection.timeout()),
+                node -> RedisConnection.open(node, tls, connection.timeout()),
+                redis.match(),
                 prefixBytes,
                 wait,
                 console.ticker(),

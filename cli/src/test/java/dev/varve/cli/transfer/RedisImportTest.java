@@ -12,11 +12,14 @@ import dev.varve.client.VarveClient;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,12 +27,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Imports from {@code redis-server} 7.0, which is skipped if it is missing, and from Varve itself. */
 class RedisImportTest {
@@ -40,7 +45,7 @@ class RedisImportTest {
     private Path directory;
 
     private VarveServer server;
-    private @Nullable Process redis;
+    private final List<Process> started = new ArrayList<>();
     private final Shell shell = new Shell();
 
     @BeforeEach
@@ -58,22 +63,24 @@ class RedisImportTest {
     @AfterEach
     void stop() throws InterruptedException {
         server.close();
-        if (redis != null) {
-            redis.destroy();
+        for (Process redis : started) {
+            redis.destroyForcibly();
             redis.waitFor();
         }
     }
 
-    private RedisAddress startRedis() throws Exception {
+    private RedisAddress startRedis(String... more) throws Exception {
         int port = freePort();
-        String settings = "port " + port + "\nbind 127.0.0.1\nsave \"\"\nrequirepass s3cret\ndir " + directory + "\n";
+        Path home = Files.createDirectory(directory.resolve("redis-" + port));
+        String settings = "port " + port + "\nbind 127.0.0.1\nsave \"\"\nrequirepass s3cret\nmasterauth s3cret\ndir "
+                + home + "\n" + String.join("\n", more) + "\n";
         try {
-            redis = new ProcessBuilder("redis-server", "-")
-                    .redirectInput(Files.writeString(directory.resolve("redis.conf"), settings)
+            started.add(new ProcessBuilder("redis-server", "-")
+                    .redirectInput(Files.writeString(home.resolve("redis.conf"), settings)
                             .toFile())
                     .redirectErrorStream(true)
-                    .redirectOutput(directory.resolve("redis.log").toFile())
-                    .start();
+                    .redirectOutput(home.resolve("redis.log").toFile())
+                    .start());
         } catch (IOException e) {
             Assumptions.abort("redis-server is not installed: " + e.getMessage());
         }
@@ -97,6 +104,25 @@ class RedisImportTest {
                 }
             }
         }
+    }
+
+    private static String call(RedisAddress address, String command) throws Exception {
+        try (RedisConnection redis = connect(address)) {
+            Object reply = redis.call(command.split(" ", -1));
+            return reply instanceof byte[] text ? new String(text, UTF_8) : String.valueOf(reply);
+        }
+    }
+
+    private static void await(RedisAddress address, String command, String wanted) throws Exception {
+        for (long end = System.nanoTime() + TIMEOUT.toNanos();
+                !call(address, command).contains(wanted); ) {
+            assertThat(System.nanoTime()).as(wanted).isLessThan(end);
+            TimeUnit.MILLISECONDS.sleep(20);
+        }
+    }
+
+    private static String as(String user, RedisAddress address) {
+        return "redis://" + user + ":s3cret@127.0.0.1:" + address.port();
     }
 
     private int importFrom(String url, String... options) {
@@ -171,6 +197,124 @@ class RedisImportTest {
     }
 
     @Test
+    void aReplicaIsReadOnlyWhileItHasTheDataOfItsMaster() throws Exception {
+        RedisAddress master = startRedis("repl-diskless-sync-delay 1000");
+        call(master, "MSET a 1 b 2");
+        RedisAddress replica =
+                startRedis("replicaof 127.0.0.1 " + master.port(), "user plain on >s3cret ~* +@all -@dangerous");
+        await(replica, "INFO", "master_link_status:down");
+
+        assertThat(importFrom(as("default", replica))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("is a replica that is not synchronized");
+        assertThat(importFrom(as("plain", replica))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("is a replica", "INFO");
+
+        call(master, "CONFIG SET repl-diskless-sync-delay 0");
+        await(replica, "INFO", "master_link_status:up");
+        assertThat(importFrom(as("default", replica))).as(shell.err()).isEqualTo(ExitCode.OK);
+        assertThat(stored()).containsOnlyKeys("a", "b");
+    }
+
+    @Test
+    @Tag("proof")
+    void allMastersOfAClusterAreRead() throws Exception {
+        int bus = freePort();
+        RedisAddress first = startRedis("cluster-enabled yes", "cluster-port " + bus);
+        call(first, "CLUSTER ADDSLOTSRANGE 0 8000");
+        assertThat(importFrom(as("default", first))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("only 8001 of 16384 slots");
+
+        RedisAddress second = startRedis(
+                "cluster-enabled yes", "cluster-port " + freePort(), "user plain on >s3cret ~* +@all -@dangerous");
+        call(first, "ACL SETUSER plain on >s3cret ~* +@all -@dangerous");
+        call(second, "CLUSTER ADDSLOTSRANGE 8001 16383");
+        call(second, "CLUSTER MEET 127.0.0.1 " + first.port() + " " + bus);
+        await(first, "CLUSTER INFO", "cluster_state:ok");
+        await(second, "CLUSTER INFO", "cluster_state:ok");
+        call(first, "SET b 1"); // Slot 3300.
+        call(second, "SET a 2"); // Slot 15495.
+        for (String user : List.of("plain", "default")) {
+            assertThat(importFrom(as(user, first))).as(shell.err()).isEqualTo(ExitCode.OK);
+            assertThat(shell.err()).contains("2 masters", "Imported 2 entries");
+        }
+        assertThat(stored()).containsOnlyKeys("a", "b");
+
+        call(second, "CLUSTER SETSLOT 15495 MIGRATING " + call(first, "CLUSTER MYID"));
+        assertThat(importFrom(as("default", first))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("is moving slots");
+    }
+
+    @Test
+    void aUserWhoMayReadSomeKeysGetsThese() throws Exception {
+        RedisAddress address = startRedis(
+                "user app on >s3cret ~app:* %W~log:* +@all", "user reader on >s3cret ~app:* %W~log:* +@read");
+        call(address, "MSET app:1 a other b log:1 c");
+        call(address, "SET app:2 d EX 500");
+        for (String user : List.of("app", "reader")) {
+            assertThat(importFrom(as(user, address))).isEqualTo(ExitCode.FAILED);
+            assertThat(shell.err())
+                    .contains("Imported 2 entries", "may not read them: 2", "'other'", "'log:1'", "--match");
+            assertThat(importFrom(as(user, address), "--match", "app:*"))
+                    .as(shell.err())
+                    .isEqualTo(ExitCode.OK);
+            assertThat(stored()).containsOnlyKeys("app:1", "app:2");
+            assertThat(Objects.requireNonNull(stored().get("app:2")).ttl()).isNotNull();
+        }
+        assertThat(importFrom("-", "--match", "app:*")).isEqualTo(ExitCode.USAGE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
+    void aClientCertificateIsAskedForAndPresented(String protocol) throws Exception {
+        X509Bundle authority = new CertificateBuilder()
+                .subject("CN=authority")
+                .setIsCertificateAuthority(true)
+                .buildSelfSigned();
+        X509Bundle signed = new CertificateBuilder()
+                .subject("CN=redis")
+                .addSanIpAddress("127.0.0.1")
+                .buildIssuedBy(authority);
+        X509Bundle stranger = new CertificateBuilder()
+                .subject("CN=stranger")
+                .setIsCertificateAuthority(true)
+                .buildSelfSigned();
+        String ca = file("ca", authority.getCertificatePEM());
+        String own = file("own", signed.getCertificatePEM() + signed.getPrivateKeyPEM());
+        String other = file("other", stranger.getCertificatePEM() + stranger.getPrivateKeyPEM());
+        int port = freePort();
+        call(
+                startRedis(
+                        "tls-port " + port,
+                        "tls-protocols " + protocol,
+                        "tls-cert-file " + own,
+                        "tls-key-file " + own,
+                        "tls-ca-cert-file " + ca),
+                "SET a 1");
+        String url = "rediss://:s3cret@127.0.0.1:" + port;
+
+        assertThat(importFrom(url, "--tls-ca", ca)).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("client certificate", "--redis-tls-cert");
+        assertThat(importFrom(url, "--tls-ca", ca, "--redis-tls-cert", other, "--redis-tls-key", other))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("client certificate", "tls-ca-cert-file");
+        assertThat(importFrom(url, "--tls-ca", other, "--redis-tls-cert", own, "--redis-tls-key", own))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("--tls-ca does not name");
+        assertThat(importFrom(url, "--tls-ca", ca, "--redis-tls-cert", own)).isEqualTo(ExitCode.USAGE);
+        assertThat(importFrom(url, "--tls-ca", ca, "--redis-tls-cert", own, "--redis-tls-key", own))
+                .as(shell.err())
+                .isEqualTo(ExitCode.OK);
+        assertThat(stored()).containsOnlyKeys("a");
+    }
+
+    private String file(String name, String text) throws IOException {
+        Path file = Files.writeString(directory.resolve(name), text);
+        return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"))
+                .toString();
+    }
+
+    @Test
+    @Tag("proof")
     void varveItselfCanBeTheSource() throws Exception {
         try (VarveServer source = serve("source");
                 VarveClient client = VarveClient.connect(url(source))) {

@@ -1,0 +1,82 @@
+package dev.varve.cli.transfer;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.cli.Failure;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * What a Redis server says about itself. A user without the right to send {@code INFO} learns only the role and the
+ * mode, from {@code HELLO}.
+ *
+ * @param fields the values by their names
+ */
+record RedisInfo(RedisAddress address, Map<String, String> fields) {
+
+    private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
+    private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
+
+    /** Asks the server. */
+    static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
+        Map<String, String> fields = new LinkedHashMap<>();
+        if (redis.ask("INFO") instanceof byte[] text) {
+            FIELD.matcher(new String(text, UTF_8))
+                    .results()
+                    .forEach(field -> fields.put(field.group(1), field.group(2)));
+        } else if (redis.ask("HELLO", "2") instanceof List<?> pairs) {
+            for (int i = 0; i + 1 < pairs.size(); i += 2) {
+                if (pairs.get(i) instanceof byte[] name && pairs.get(i + 1) instanceof byte[] value) {
+                    fields.put(new String(name, UTF_8), new String(value, UTF_8));
+                }
+            }
+        }
+        return new RedisInfo(address, fields);
+    }
+
+    private boolean has(String name, String value) {
+        return value.equals(fields.get(name));
+    }
+
+    /** Whether the server is a node of a Redis Cluster. */
+    boolean isInCluster() {
+        return has("cluster_enabled", "1") || has("mode", "cluster");
+    }
+
+    /** Whether the same process has answered both times. Varve has no ID of its process, but checks its cursors. */
+    boolean isSameProcess(RedisInfo earlier) {
+        String id = fields.getOrDefault("run_id", "");
+        return (!id.isEmpty() || fields.containsKey("redis_version"))
+                && id.equals(earlier.fields.getOrDefault("run_id", ""));
+    }
+
+    /** @throws Failure if the server is a replica that may lack keys of its master */
+    void requireData() {
+        if (has("role", "replica")) { // The word of HELLO; INFO says "slave".
+            throw new Failure(address + " is a replica, and this user may not send INFO to see whether it is"
+                    + " synchronized. Allow INFO, or import from the master.");
+        }
+        if (has("role", "slave") && !has("master_link_status", "up")) {
+            throw new Failure(address + " is a replica that is not synchronized with its master, so it may lack keys."
+                    + " Wait until INFO shows master_link_status:up, or import from the master. If the master is lost,"
+                    + " send the replica REPLICAOF NO ONE.");
+        }
+    }
+
+    /** Names the other databases that have keys, a sentence each. */
+    List<String> otherDatabases() {
+        List<String> others = new ArrayList<>();
+        for (Map.Entry<String, String> field : fields.entrySet()) {
+            Matcher database = DATABASE.matcher(field.getKey() + "=" + field.getValue());
+            if (database.lookingAt() && !database.group(1).equals("" + address.database())) {
+                others.add("Another database has " + database.group(2) + " keys: " + address.other(database.group(1)));
+            }
+        }
+        return others;
+    }
+}
