@@ -203,7 +203,7 @@ public final class BatchJson {
             expect(token.isBoolean(), "\"" + name + "\" is neither true nor false.");
             return token == JsonToken.VALUE_TRUE;
         }
-        boolean isNumber = member == Member.BY && token == JsonToken.VALUE_NUMBER_INT;
+        boolean isNumber = member == Member.BY && token.isNumeric();
         expect(token == JsonToken.VALUE_STRING || isNumber, "\"" + name + "\" is not a string.");
         String text = parser.getString();
         return switch (member) {

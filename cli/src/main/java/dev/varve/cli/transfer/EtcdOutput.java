@@ -16,7 +16,9 @@ import tools.jackson.core.JsonToken;
  */
 final class EtcdOutput {
 
-    private static final List<String> BEGINS = List.of("{\"header\"", "{\"kvs\"");
+    /** A tool that sorts the members, such as {@code jq -S}, puts the count first. */
+    private static final List<String> BEGINS = List.of("{\"header\"", "{\"kvs\"", "{\"count\"");
+
     private static final int LOOK_BYTES = 1024;
 
     private boolean isInEntries;

@@ -52,6 +52,9 @@ class EtcdOutputTest {
             assertImport(server, keysOnly, ExitCode.FAILED, "keys without values", "--keys-only");
             assertThat(server.puts).hasValue(before);
             String several = "\n " + output() + output().replace("\"key\":\"", "\"key\":\"eC8v");
+            String sorted =
+                    "{\"count\":4," + output().replace(",\"count\":4", "").substring(1);
+            assertImport(server, sorted, ExitCode.OK, "Imported 4 entries");
             assertImport(server, several, ExitCode.OK, "Imported 8 entries");
             assertImport(server, "{\"header\":{\"cluster_id\":14841639068965178418}}", ExitCode.OK, "Imported 0");
         }
