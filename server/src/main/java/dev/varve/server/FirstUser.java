@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.ServedStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.UserAdmin;
@@ -13,6 +14,9 @@ import org.slf4j.LoggerFactory;
  * Creates the first user of a new cluster, who administers it, and takes all rights from {@code anonymous} by the same
  * write. Tries again until there is a user, since the write needs a leader, and once an answer of all members. All
  * nodes may try it at once: the leader creates one user only.
+ *
+ * <p>A node tries only while it is ready. Before that, it cannot know whether its cluster has users, as after the loss
+ * of its disk, and {@code /readyz} says what it waits for.
  */
 final class FirstUser {
 
@@ -20,20 +24,29 @@ final class FirstUser {
     private static final long ATTEMPT_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long PAUSE_MILLIS = 200;
 
-    /** A new cluster has no leader at first, and a joining node delays the write. */
-    private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** Failures are normal for this long, because joining nodes and elections delay the write. */
+    private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     private final ServerOptions.FirstAdministrator user;
+    private final ServedStore served;
     private final UserAdmin users;
     private final HttpListener http;
     private final Ticker ticker;
-    private final long begin;
+
+    /** Since when the node has been ready. */
+    private volatile long begin;
 
     /** The trouble that was logged last. */
     private volatile String trouble = "";
 
-    FirstUser(ServerOptions.FirstAdministrator user, UserAdmin users, HttpListener http, Ticker ticker) {
+    FirstUser(
+            ServerOptions.FirstAdministrator user,
+            ServedStore served,
+            UserAdmin users,
+            HttpListener http,
+            Ticker ticker) {
         this.user = user;
+        this.served = served;
         this.users = users;
         this.http = http;
         this.ticker = ticker;
@@ -42,7 +55,12 @@ final class FirstUser {
 
     /** Creates the user in the background. Does not block. */
     void create() {
-        users.found(user.name(), user.secret(), ticker.nanos() + ATTEMPT_NANOS, this::ended);
+        if (served.unready() == null && served.users().awaited() == null) {
+            users.found(user.name(), user.secret(), ticker.nanos() + ATTEMPT_NANOS, this::ended);
+        } else {
+            begin = ticker.nanos();
+            http.later(this::create, PAUSE_MILLIS);
+        }
     }
 
     private void ended(@Nullable ServiceException failure) {

@@ -141,7 +141,7 @@ public final class VarveServer implements AutoCloseable {
             certificates.start();
             served = open(options, cluster, profile, environment, reads, http::awaiting);
             everySecond(http, served, new LevelLog(profile.maxLevel()));
-            boolean warmsUp = options.warmUp() && WarmUp.isAffordable();
+            boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
             serve(options, http, resp, served, pool, environment, secret, certificates.gauges());
@@ -249,7 +249,7 @@ public final class VarveServer implements AutoCloseable {
                     audit);
         }
         if (first != null) {
-            new FirstUser(first, users, http, environment.ticker()).create();
+            new FirstUser(first, served, users, http, environment.ticker()).create();
         }
     }
 

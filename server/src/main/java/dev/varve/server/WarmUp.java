@@ -27,6 +27,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The warm-up ends after some 13,000 requests, which takes a few seconds on two processors. It ends earlier when
  * the real server has answered a client, because both would compete for the processors.
+ *
+ * <p>A node of a cluster does not warm up. Its cluster needs it back at once, and the entries that it replicates would
+ * compete with the warm-up. This also holds while the launcher records the AOT cache for nodes: with the profiles of a
+ * warm-up in that cache, each start would compile the code of requests first.
  */
 final class WarmUp implements AutoCloseable {
 
@@ -55,8 +59,13 @@ final class WarmUp implements AutoCloseable {
         this.environment = environment;
     }
 
+    /** Returns whether a server should warm up: it is asked to, it belongs to no cluster, and it can afford it. */
+    static boolean isWanted(ServerOptions options) {
+        return options.warmUp() && options.cluster() == null && isAffordable();
+    }
+
     /** Returns whether the process has the memory for it, and a second processor for the first clients. */
-    static boolean isAffordable() {
+    private static boolean isAffordable() {
         return Runtime.getRuntime().availableProcessors() > 1
                 && Runtime.getRuntime().maxMemory() >= HEAP_BYTES_MIN;
     }

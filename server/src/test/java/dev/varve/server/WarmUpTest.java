@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,6 +44,7 @@ class WarmUpTest {
     }
 
     @Test
+    @Tag("proof")
     void theServerIsReadyAfterTheWarmUpWhichTouchesNeitherItsStoreNorItsMetrics() throws Exception {
         try (VarveServer server = start(true);
                 RawClient client = new RawClient(server.httpAddress())) {
@@ -82,6 +84,19 @@ class WarmUpTest {
         start(true).close();
         assertThat(warmUpThreads()).isEmpty();
         assertThat(files()).hasSameSizeAs(expected);
+    }
+
+    @Test
+    @Tag("proof")
+    void aNodeOfAClusterDoesNotWarmUp() throws Exception {
+        try (HttpCluster cluster = new HttpCluster(directory, options -> options.warmUp(true))) {
+            cluster.startAll();
+            cluster.stop("c");
+
+            cluster.start("c");
+
+            assertThat(warmUpThreads()).doesNotContain("varve-warm-up");
+        }
     }
 
     /** Otherwise the code of errors would be compiled, not that of answers. */
