@@ -9,7 +9,6 @@ import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import java.nio.file.Path;
-import java.util.Set;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -24,16 +23,6 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
      */
     private static final String ENGINE = "com.alipay.sofa.jraft";
 
-    /** How its errors begin that say only that another node cannot be reached: the leader says that once, and why. */
-    private static final Set<String> UNREACHABLE = Set.of(
-            "Fail to connect",
-            "Fail to init sending channel",
-            "Fail to check install snapshot connection",
-            "Fail to check replicator connection",
-            "Fail to start replicator",
-            "Fail to add a replicator",
-            "Fail to add a learner replicator");
-
     private static final String PATTERN = "%d{yyyy-MM-dd HH:mm:ss.SSS} %-5level %logger{0}: %msg%n";
 
     /** The logger of {@code dev.varve.service.AuditLog}. */
@@ -44,7 +33,7 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
     @Override
     public ExecutionStatus configure(LoggerContext context) {
         ConsoleAppender<ILoggingEvent> appender = standardError(context, PATTERN);
-        appender.addFilter(new RepeatedMessages(ENGINE, UNREACHABLE));
+        appender.addFilter(new RepeatedMessages(ENGINE, HarmlessRaftErrors::includes));
         appender.start();
         ch.qos.logback.classic.Logger root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
         root.addAppender(appender);

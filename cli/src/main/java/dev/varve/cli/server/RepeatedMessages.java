@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Lets each error that one part of the program tells of pass once a minute: of the same logger, with the same words,
@@ -26,7 +26,7 @@ final class RepeatedMessages extends Filter<ILoggingEvent> {
     private static final int KEY_CHARS = 500;
 
     private final String loggers;
-    private final Set<String> silenced;
+    private final Predicate<ILoggingEvent> silenced;
 
     /** When each passed last; guarded by this. */
     private final Map<String, Instant> passed = new LinkedHashMap<>() {
@@ -40,9 +40,9 @@ final class RepeatedMessages extends Filter<ILoggingEvent> {
 
     /**
      * @param loggers the beginning of the names of the loggers that are held back
-     * @param silenced how those of their errors begin that never pass
+     * @param silenced selects the errors of these loggers that never pass
      */
-    RepeatedMessages(String loggers, Set<String> silenced) {
+    RepeatedMessages(String loggers, Predicate<ILoggingEvent> silenced) {
         this.loggers = loggers;
         this.silenced = silenced;
     }
@@ -52,8 +52,7 @@ final class RepeatedMessages extends Filter<ILoggingEvent> {
         if (!event.getLoggerName().startsWith(loggers) || event.getLevel() != Level.ERROR) {
             return FilterReply.NEUTRAL;
         }
-        String words = event.getMessage();
-        if (words != null && silenced.stream().anyMatch(words::startsWith)) {
+        if (silenced.test(event)) {
             return FilterReply.DENY;
         }
         return mayPass(key(event), event.getInstant()) ? FilterReply.NEUTRAL : FilterReply.DENY;

@@ -6,12 +6,12 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.LoggingEvent;
 import ch.qos.logback.core.spi.FilterReply;
 import java.time.Instant;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class RepeatedMessagesTest {
 
-    private final RepeatedMessages filter = new RepeatedMessages("engine.", Set.of("cannot reach"));
+    private final RepeatedMessages filter =
+            new RepeatedMessages("engine.", event -> event.getMessage().startsWith("cannot reach"));
     private Instant now = Instant.parse("2030-01-01T00:00:00Z");
 
     private FilterReply say(String logger, Level level, String message, Object... arguments) {

@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Makes nodes members of the cluster. A node asks all others until it sees itself among the members. The leader adds
@@ -81,6 +82,9 @@ public final class JoinProtocol {
 
     /** A member that has this node among its {@code --peers}, or empty. */
     private volatile String expectedBy = "";
+
+    /** True once this process has been a member under a leader. Its removal is then a normal operation. */
+    private volatile boolean hasServed;
 
     private volatile boolean closed;
 
@@ -212,6 +216,9 @@ public final class JoinProtocol {
     }
 
     private void accepted() {
+        if (isMember() && replica.leader() != null) {
+            hasServed = true;
+        }
         refusal = null;
         delay = null;
         askPause.reset();
@@ -231,7 +238,9 @@ public final class JoinProtocol {
         Refusal last = refusal;
         if (!words.isEmpty()) {
             if (last == null || (!words.equals(last.words()) && refusalWarnings.tryBegin())) {
-                logger.warn("node '{}' refuses to add this node to the cluster: {}", by, words);
+                boolean expected = hasServed && words.equals(removed(MessageIds.node(member)));
+                logger.atLevel(expected ? Level.INFO : Level.WARN)
+                        .log("node '{}' refuses to add this node to the cluster: {}", by, words);
             }
             refusal = new Refusal(by, words);
         } else if (last != null && last.by().equals(by)) {

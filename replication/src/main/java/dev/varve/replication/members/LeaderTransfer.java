@@ -103,7 +103,7 @@ public final class LeaderTransfer {
             RaftConfiguration members = joining.members();
             boolean leads = replica.leadingTerm() != 0 && !replica.waitsForSpace();
             if (leads) {
-                absences.look(statuses.unreachable(members));
+                absences.look(statuses.unreachable(members), ticker.nanos());
             } else {
                 absences.forget();
             }

@@ -469,8 +469,11 @@ public final class ReplicaNode implements AutoCloseable {
         truncation.close();
         if (silently) {
             transport.close();
+            storage.shutdown();
+        } else {
+            // Committed entries may still wait for this node's disk. They are applied before JRaft has stopped.
+            storage.stopWaitingForSpace();
         }
-        storage.shutdown();
         try {
             CompletableFuture<Void> stopped = new CompletableFuture<>();
             // On a JRaft thread: JRaft may never finish its shutdown, and the files must be closed even then.
@@ -483,6 +486,7 @@ public final class ReplicaNode implements AutoCloseable {
         } catch (ExecutionException | TimeoutException e) {
             logger.error("JRaft did not stop in {} s", STOP_SECONDS, e);
         }
+        storage.shutdown();
         appends.destroy();
         NodeManager.getInstance().removeAddress(self.getEndpoint());
         transport.close();

@@ -62,6 +62,10 @@ public final class VarveLogStorage implements LogStorage {
     @GuardedBy("lock")
     private boolean stopped;
 
+    /** True once a change fails if the disk is full, and no longer waits for space. */
+    @GuardedBy("lock")
+    private boolean stopping;
+
     private volatile boolean waitsForSpace;
 
     /** The first index of the log as JRaft knows it. */
@@ -104,11 +108,23 @@ public final class VarveLogStorage implements LogStorage {
         });
     }
 
+    /** Ends all waits for disk space, so that JRaft can stop. Entries that fit still become durable. */
+    void stopWaitingForSpace() {
+        lock.lock();
+        try {
+            stopping = true;
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** Ends all waits for durability. The log stays open. */
     @Override
     public void shutdown() {
         lock.lock();
         try {
+            stopping = true;
             stopped = true;
             changed.signalAll();
         } finally {
@@ -237,10 +253,10 @@ public final class VarveLogStorage implements LogStorage {
         lock.lock();
         try {
             long left = TimeUnit.MILLISECONDS.toNanos(SPACE_POLL_MILLIS);
-            while (left > 0 && !stopped) {
+            while (left > 0 && !stopping) {
                 left = changed.awaitNanos(left);
             }
-            if (stopped) {
+            if (stopping) {
                 throw reason;
             }
         } catch (InterruptedException e) {

@@ -193,6 +193,24 @@ class ReplicaNodeTest {
     }
 
     @Test
+    void aNodeThatStopsWhileACommittedEntryWaitsForItsDiskDoesNotFail() throws Exception {
+        Cluster.Member leader = foundWith("before");
+        ReplicaNode stopping = leader.node();
+        Node raft = NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(leader.memberId()));
+        CountDownLatch gate = leader.holdSyncs();
+        CompletableFuture<Long> pending = Cluster.put(stopping, "k".getBytes(UTF_8), "v".getBytes(UTF_8));
+        Eventually.until("it is committed", () -> value(followers(leader).getFirst(), "k") != null);
+
+        Thread closing = Thread.ofPlatform().start(stopping::close);
+        Eventually.until("JRaft stops", () -> !raft.getNodeState().isActive());
+        gate.countDown();
+        closing.join();
+
+        assertThat(stopping.failure()).isNull();
+        assertThat(pending.get(60, TimeUnit.SECONDS)).isEqualTo(2);
+    }
+
+    @Test
     void aVoteThatWaitsForTheEndOfALogThatFailsEndsWithItsNode() throws Exception {
         Cluster.Member leader = foundWith("before");
         Cluster.Member asked = followers(leader).getFirst();
