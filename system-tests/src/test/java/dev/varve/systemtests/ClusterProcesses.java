@@ -2,6 +2,7 @@ package dev.varve.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ClientOptions;
 import dev.varve.client.KeyValue;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -59,6 +60,8 @@ public final class ClusterProcesses implements AutoCloseable {
     private final HttpClient http =
             HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build();
 
+    private volatile ClientOptions clientOptions = ClientOptions.defaults();
+
     /** How the nodes reach each other. */
     @FunctionalInterface
     public interface PeerLinks {
@@ -92,6 +95,17 @@ public final class ClusterProcesses implements AutoCloseable {
          * @param arguments those of {@code varve}
          */
         List<String> command(String name, List<String> jvmOptions, List<String> arguments);
+
+        /** Starts nodes as users do, by a launcher and with its JVM options. Lets the launcher build first. */
+        static Starter of(Path launcher) throws IOException, InterruptedException {
+            Process build = new ProcessBuilder(launcher.toString(), "--version")
+                    .redirectErrorStream(true)
+                    .start();
+            String said = new String(build.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            assertThat(build.waitFor()).as(said).isZero();
+            return (name, jvmOptions, arguments) -> Stream.concat(Stream.of(launcher.toString()), arguments.stream())
+                    .toList();
+        }
     }
 
     /**
@@ -166,6 +180,13 @@ public final class ClusterProcesses implements AutoCloseable {
         return this;
     }
 
+    /** Sets the options of all later clients, such as a secret. {@link #get} does not use them. */
+    public ClusterProcesses connectWith(ClientOptions options) {
+        clientOptions = options;
+        nodes.values().forEach(node -> node.connectWith(options));
+        return this;
+    }
+
     /** The process of a node. */
     public ServerProcess node(String name) {
         return Objects.requireNonNull(nodes.get(name));
@@ -177,7 +198,7 @@ public final class ClusterProcesses implements AutoCloseable {
                 .filter(name -> !name.equals(first))
                 .map(name -> node(name).url())
                 .collect(Collectors.joining(","));
-        return VarveClient.connect(node(first).url() + "," + others);
+        return VarveClient.connect(node(first).url() + "," + others, clientOptions);
     }
 
     /**
@@ -297,6 +318,16 @@ public final class ClusterProcesses implements AutoCloseable {
                 .start()
                 .waitFor();
         assertThat(exit).isZero();
+    }
+
+    /** Fails if a node has logged a warning or an error. For tests in which nothing goes wrong. */
+    public void assertNoComplaints() {
+        List<String> complaints = nodes.values().stream()
+                .flatMap(node -> node.complaints().stream())
+                .toList();
+        assertThat(complaints)
+                .withFailMessage(() -> "the nodes complain:\n" + String.join("\n", complaints) + "\n" + logs())
+                .isEmpty();
     }
 
     /** All that the nodes printed. */

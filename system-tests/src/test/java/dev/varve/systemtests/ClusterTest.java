@@ -9,7 +9,6 @@ import dev.varve.client.VarveClient;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -66,6 +65,7 @@ class ClusterTest {
             String contents = cluster.contents("n1");
             assertThat(contents).contains("from n2");
             assertThat(List.of(cluster.contents("n2"), cluster.contents("n3"))).containsOnly(contents);
+            cluster.assertNoComplaints();
         }
     }
 
@@ -137,7 +137,7 @@ class ClusterTest {
             // The founder as well: it must not found another cluster when it has lost its disk.
             for (String wiped : List.of(away, "n1")) {
                 cluster.node(wiped).kill();
-                delete(directory.resolve(wiped).resolve("data"));
+                cluster.node(wiped).wipe();
                 cluster.node(wiped).start();
                 assertThat(cluster.read(wiped, "missed 199")).isEqualTo("v");
             }
@@ -209,13 +209,5 @@ class ClusterTest {
                 .filter(each -> !each.equals(name))
                 .findFirst()
                 .orElseThrow();
-    }
-
-    private static void delete(Path directory) throws Exception {
-        try (Stream<Path> files = Files.list(directory)) {
-            for (Path file : files.toList()) {
-                Files.delete(file);
-            }
-        }
     }
 }

@@ -12,10 +12,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +33,8 @@ public final class ServerProcess implements AutoCloseable {
     /** Between two probes. More of them would slow down the start that they wait for. */
     private static final Duration PROBE = Duration.ofMillis(20);
 
+    private static final Pattern COMPLAINT = Pattern.compile("(?m)^\\S+ \\S+ (WARN|ERROR) .*$");
+
     private final Path directory;
     private final Launcher launcher;
     private final String address;
@@ -36,6 +42,7 @@ public final class ServerProcess implements AutoCloseable {
     private final String url;
     private final Path log;
     private @Nullable Process process;
+    private volatile ClientOptions clientOptions = ClientOptions.defaults();
 
     /**
      * Nothing is started yet.
@@ -178,14 +185,19 @@ public final class ServerProcess implements AutoCloseable {
         return url;
     }
 
+    /** Sets the options of all later clients, such as a secret. */
+    public void connectWith(ClientOptions options) {
+        clientOptions = options;
+    }
+
     /** A new client; to be closed. */
     public VarveClient client() {
-        return VarveClient.connect(url);
+        return VarveClient.connect(url, clientOptions);
     }
 
     /** The same, but it sends nothing again: what the death of the server cuts off has an unknown outcome at once. */
     VarveClient clientThatNeverRepeats() {
-        return VarveClient.connect(url, ClientOptions.defaults().withRetryFor(Duration.ZERO));
+        return VarveClient.connect(url, clientOptions.withRetryFor(Duration.ZERO));
     }
 
     /** The value of a metric without labels. */
@@ -205,6 +217,20 @@ public final class ServerProcess implements AutoCloseable {
             return Files.readString(log, UTF_8);
         } catch (IOException e) {
             return "no log: " + e;
+        }
+    }
+
+    /** The lines of its log with the level WARN or ERROR, in all its lives. */
+    public List<String> complaints() {
+        return COMPLAINT.matcher(log()).results().map(MatchResult::group).toList();
+    }
+
+    /** Deletes its data directory. It must not be running. */
+    public void wipe() throws IOException {
+        try (Stream<Path> files = Files.walk(directory.resolve("data"))) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
         }
     }
 
