@@ -47,7 +47,6 @@
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
          whose tests look for races leave this empty, since the optimizing compiler shows more of them. -->
     <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</varve.test.compiler>
-    <varve.errorprone>-Xplugin:ErrorProne -Xep:ArrayRecordComponent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</varve.errorprone>
     <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
     <excludedGroups>proof</excludedGroups>
     <varve.proofs>false</varve.proofs>
@@ -418,6 +417,10 @@
             <enableAssertions>true</enableAssertions>
             <argLine>${varve.test.jvm}</argLine>
             <trimStackTrace>false</trimStackTrace>
+            <environmentVariables>
+              <!-- Some tests use file names beyond ASCII, and a fresh machine may have no locale set. -->
+              <LC_ALL>C.UTF-8</LC_ALL>
+            </environmentVariables>
             <systemPropertyVariables>
               <varve.proofs>${varve.proofs}</varve.proofs>
             </systemPropertyVariables>
@@ -451,6 +454,8 @@
 
     <plugins>
       <plugin>
+        <!-- Not marked as thread-safe, but the root module finds the JDK before any other module starts. So
+             .mvn/jvm.config turns off the warning that Maven would print for each module. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
         <version>3.3.0</version>
@@ -557,7 +562,7 @@
       </build>
     </profile>
     <profile>
-      <!-- The normal build: every warning is an error, and Error Prone and NullAway check the product. -->
+      <!-- The normal build: every warning of the compiler is an error. -->
       <id>checked</id>
       <activation>
         <property>
@@ -572,47 +577,12 @@
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
                 <showWarnings>true</showWarnings>
-                <annotationProcessorPaths>
-                  <path>
-                    <groupId>com.google.errorprone</groupId>
-                    <artifactId>error_prone_core</artifactId>
-                    <version>${errorprone.version}</version>
-                  </path>
-                  <path>
-                    <groupId>com.uber.nullaway</groupId>
-                    <artifactId>nullaway</artifactId>
-                    <version>${nullaway.version}</version>
-                  </path>
-                </annotationProcessorPaths>
                 <compilerArgs combine.children="append">
                   <arg>-Werror</arg>
                   <!-- Off: warnings about dependencies (automatic modules, class paths) and processors. -->
                   <arg>-Xlint:all,-missing-explicit-ctor,-path,-processing,-requires-automatic,-requires-transitive-automatic</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
                 </compilerArgs>
               </configuration>
-              <executions>
-                <execution>
-                  <id>default-compile</id>
-                  <configuration>
-                    <compilerArgs combine.children="append">
-                      <arg>${varve.errorprone}</arg>
-                    </compilerArgs>
-                  </configuration>
-                </execution>
-              </executions>
             </plugin>
           </plugins>
         </pluginManagement>
@@ -687,7 +657,8 @@
       </modules>
     </profile>
     <profile>
-      <!-- Everything: every test of every module, with all its seeds. Error Prone and NullAway check the tests too. -->
+      <!-- Everything: every test of every module, with all its seeds. Error Prone and NullAway check every class,
+           which makes the compiler four times slower. -->
       <id>proofs</id>
       <modules>
         <module>bench</module>
@@ -702,18 +673,38 @@
             <plugin>
               <groupId>org.apache.maven.plugins</groupId>
               <artifactId>maven-compiler-plugin</artifactId>
-              <executions>
-                <execution>
-                  <id>default-testCompile</id>
-                  <configuration>
-                    <!-- Always compile: an ordinary build may have left classes that Error Prone has not checked. -->
-                    <staleMillis>-2000000000</staleMillis>
-                    <compilerArgs combine.children="append">
-                      <arg>${varve.errorprone}</arg>
-                    </compilerArgs>
-                  </configuration>
-                </execution>
-              </executions>
+              <configuration>
+                <!-- Always compile: an ordinary build may have left classes that Error Prone has not checked. -->
+                <staleMillis>-2000000000</staleMillis>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+                <compilerArgs combine.children="append">
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                  <arg>-Xplugin:ErrorProne -Xep:ArrayRecordComponent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+                </compilerArgs>
+              </configuration>
             </plugin>
           </plugins>
         </pluginManagement>
