@@ -6,7 +6,9 @@ FROM ${BASE}
 COPY . /opt/varve
 ENV PATH=/opt/varve/bin:$PATH
 # The cache makes starts faster, and fits only the place where it was made.
-RUN /opt/varve/bin/varve --record-cache && install -d -o 10001 -g 10001 /data
+RUN /opt/varve/bin/varve --record-cache
+# OpenShift runs an image with an arbitrary user id in group 0.
+RUN install -d -o 10001 -g 0 -m 775 /data
 USER 10001:10001
 WORKDIR /data
 VOLUME /data
