@@ -38,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster changes to TLS, and changes its secret and its authority, under load and in the documented steps. */
 @Timeout(240)
+@Tag("proof")
 class ChangeToTlsTest {
 
     private final Map<String, Integer> http = new LinkedHashMap<>();
@@ -182,7 +183,6 @@ class ChangeToTlsTest {
 
     /** Each restart makes new connections, in both directions, to nodes of the same and of the previous step. */
     @Test
-    @Tag("proof")
     void noRequestFailsWhileTheClusterSecretAndTheAuthorityChange() throws Exception {
         String oldSecret = "the old secret of the nodes";
         String newSecret = "the new secret of the nodes";

@@ -140,12 +140,17 @@ record Hello(int version, String cluster, String from, String to, String member,
                         + ": run versions of Varve that have a protocol version in common";
     }
 
+    /** Returns the refusal of a node that is about to join a cluster. */
+    static String withoutCluster(String node) {
+        return "node '" + node + "' does not belong to a cluster yet";
+    }
+
     /** Returns why this node refuses the sender, or null if it accepts it. Requires a common protocol version. */
     @Nullable
     String refusal(TransportIdentity self) {
         if (!asks() && !cluster.equals(self.cluster())) {
             if (self.cluster().equals(TransportIdentity.NO_CLUSTER)) {
-                return "node '" + self.node() + "' does not belong to a cluster yet";
+                return withoutCluster(self.node());
             }
             return "node '" + self.node() + "' belongs to cluster '" + self.cluster() + "', node '" + from
                     + "' to cluster '" + cluster + "'. A node that moves to the other cluster needs an empty"

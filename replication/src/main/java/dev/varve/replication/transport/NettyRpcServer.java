@@ -157,7 +157,7 @@ public final class NettyRpcServer implements RpcServer {
         log(Level.WARN, "refused", connection, words);
     }
 
-    /** Logs why this node stops waiting for a caller. That is normal on a busy machine. */
+    /** Logs why this node closes a connection in normal operation: the caller is slow, or this node has not joined. */
     void abandoned(Channel connection, String words) {
         log(Level.INFO, "closed", connection, words);
     }

@@ -153,7 +153,11 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void refuse(String words) {
-        server.refused(channel, words);
+        if (words.equals(Hello.withoutCluster(transport.identity().node()))) {
+            server.abandoned(channel, words);
+        } else {
+            server.refused(channel, words);
+        }
         var _ = channel.writeAndFlush(FrameFormat.encodeFailure(channel.alloc(), 0, words))
                 .addListener(ChannelFutureListener.CLOSE);
         end(false);
