@@ -23,6 +23,9 @@ class WatchEndTest {
     private static final String NOT_ALLOWED = "{\"end\":{\"code\":\"not-allowed\"}}";
     private static final String NO_LEADER = "{\"end\":{\"code\":\"no-leader\"}}";
 
+    /** More than the heartbeats that a test collects before its watch must end. */
+    private static final int LINES_MAX = 60;
+
     /** The ways to lose the right to watch. */
     private enum Loss {
         REMOVED,
@@ -59,6 +62,7 @@ class WatchEndTest {
         List<String> lines = new ArrayList<>();
         for (String line = watch.line(); line != null; line = watch.line()) {
             lines.add(line.substring(0, Math.min(200, line.length())));
+            assertThat(lines).as("the watch does not end").hasSizeLessThan(LINES_MAX);
         }
         return lines;
     }
@@ -112,8 +116,8 @@ class WatchEndTest {
             List<String> followers = new ArrayList<>(HttpCluster.NODES);
             followers.remove(leader);
             String removed = followers.getFirst();
-            try (WatchClient stays = new WatchClient(cluster.http(leader), "?prefix=k");
-                    WatchClient leaves = new WatchClient(cluster.http(removed), "?prefix=k")) {
+            try (WatchClient stays = new WatchClient(cluster.http(leader), "?prefix=k&heartbeat=1s");
+                    WatchClient leaves = new WatchClient(cluster.http(removed), "?prefix=k&heartbeat=1s")) {
                 checkEveryLoss(cluster.http(leader), cluster.http(removed));
 
                 HttpCluster.until(
