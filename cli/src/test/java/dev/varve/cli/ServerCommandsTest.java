@@ -102,7 +102,7 @@ class ServerCommandsTest {
     void putWithATimeStoresAKeyThatEnds() {
         assertThat(varve("put", "s", "v", "--ttl", "2d")).as(shell.err()).isEqualTo(ExitCode.OK);
         assertThat(stored().get("s")).isBetween(Duration.ofHours(47), Duration.ofDays(2));
-        assertThat(varve("put", "s", "v", "--ttl", "1ms")).isEqualTo(ExitCode.FAILED);
+        assertThat(varve("put", "s", "v", "--ttl", "999999999d")).isEqualTo(ExitCode.FAILED);
         assertThat(varve("put", "s", "v")).isEqualTo(ExitCode.OK);
         assertThat(stored()).containsEntry("s", Duration.ZERO);
     }
@@ -223,11 +223,11 @@ class ServerCommandsTest {
     @Test
     void anImportGoesOnAlthoughAKeyHasEndedMeanwhile() throws IOException {
         Path file = directory.resolve("two.ndjson");
-        Files.writeString(file, "{\"key\":\"a\",\"value\":\"1\",\"ttl\":\"1h\"}\n{\"key\":\"b\"}\n");
+        Files.writeString(file, "{\"key\":\"a\",\"value\":\"1\",\"ttl\":\"30s\"}\n{\"key\":\"b\"}\n");
         assertThat(varve("import", file.toString())).isEqualTo(ExitCode.FAILED);
         assertThat(stored()).containsOnlyKeys("a");
-        client.delete("a".getBytes(UTF_8));
-        Files.writeString(file, "{\"key\":\"a\",\"value\":\"1\",\"ttl\":\"1h\"}\n{\"key\":\"b\",\"value\":\"2\"}\n");
+        client.delete("a".getBytes(UTF_8)); // A key with so little time may have ended by itself.
+        Files.writeString(file, "{\"key\":\"a\",\"value\":\"1\",\"ttl\":\"30s\"}\n{\"key\":\"b\",\"value\":\"2\"}\n");
         assertThat(varve("import", file.toString())).as(shell.err()).isEqualTo(ExitCode.OK);
         assertThat(stored()).containsOnlyKeys("b");
     }
