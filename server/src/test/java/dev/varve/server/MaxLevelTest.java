@@ -49,6 +49,8 @@ class MaxLevelTest {
                 RedisSocket redis = redis(server)) {
             assertThat(client.exchange(put("a", "1")).status()).isEqualTo(200);
             assertThat(redis.call("SET", "b", "2")).isEqualTo("+OK");
+            assertThat(redis.call("DEL", "b")).isEqualTo(":1");
+            assertThat(redis.call("DEL", "b")).isEqualTo(":0");
             for (Answer refused : List.of(
                     send(client, EXPIRING, "x"),
                     send(client, "POST /v1/increment?key=a", ""),
