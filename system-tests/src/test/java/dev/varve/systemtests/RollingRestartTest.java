@@ -122,6 +122,7 @@ class RollingRestartTest {
                     }
                 }
             });
+            cluster.assertNoComplaints();
         }
     }
 
