@@ -15,6 +15,7 @@ import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.Environment;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Instant;
@@ -122,7 +123,7 @@ final class Importer {
                     flight.add(item);
                     continue;
                 }
-                if (skipped++ >= nextSample && !journal.mayHaveEnded(item, Instant.now())) {
+                if (skipped++ >= nextSample && !journal.mayHaveEnded(item, now())) {
                     nextSample += sampleEvery;
                     checkPresence(item);
                 }
@@ -140,6 +141,10 @@ final class Importer {
         return new Result(sent.get(), sentBytes.get(), skipped, refused.get());
     }
 
+    private static Instant now() {
+        return Environment.system().wallClock().instant();
+    }
+
     /**
      * Shows the journal which store the server has. The revision of any read tells that; a key of the source is one
      * that the user may read.
@@ -152,7 +157,7 @@ final class Importer {
                     client.entries(RangeQuery.between(key, key).withKeysOnly())) {
                 outage.answered();
                 String revision = reader.revision();
-                journal.checkStore(revision.substring(0, Math.max(0, revision.indexOf('-'))), Instant.now());
+                journal.checkStore(revision.substring(0, Math.max(0, revision.indexOf('-'))), now());
                 return true;
             } catch (RefusedException e) {
                 if (e.status() < 500) {
