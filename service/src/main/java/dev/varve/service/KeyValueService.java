@@ -174,11 +174,7 @@ public final class KeyValueService {
     public void states(Caller caller, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
         try {
             Store store = served.store();
-            whenCurrent(store, terms, reader, lag -> {
-                Caller now = caller.current();
-                reads.forEach(read -> now.require(Permission.READ, read.key()));
-                new StatesRead(store, pool, reads, terms, reader).begin();
-            });
+            whenCurrent(store, terms, reader, lag -> new StatesRead(caller, store, pool, reads, terms, reader).begin());
         } catch (StoreException e) { // Such as a store that another one replaces.
             reader.failed(ServiceException.of(e));
         } catch (ServiceException e) {
@@ -328,7 +324,7 @@ public final class KeyValueService {
         long known = token == null || token.incarnation() != store.incarnation() ? 0 : token.revision();
         long missing = ValueRead.fromMemory(served, store, key, known, reader, lengthOnly, lag, 0);
         if (missing != ValueRead.DONE) {
-            new ValueRead(served, pool, store, key, known, reader, lengthOnly, lag).goOn(missing);
+            new ValueRead(caller, served, pool, store, key, known, reader, lengthOnly, lag).goOn(missing);
         }
     }
 

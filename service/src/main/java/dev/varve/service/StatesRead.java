@@ -30,20 +30,29 @@ final class StatesRead {
     private final List<Operation.Get> reads;
     private final ReadTerms terms;
     private final StatesReader reader;
+    private final Caller caller;
 
     /** The memory that the reader has reserved for the values. */
     private long reservedBytes;
 
-    StatesRead(Store store, ReadPool pool, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
+    StatesRead(
+            Caller caller,
+            Store store,
+            ReadPool pool,
+            List<Operation.Get> reads,
+            ReadTerms terms,
+            StatesReader reader) {
         this.store = store;
         this.pool = pool;
         this.reads = reads;
         this.terms = terms;
         this.reader = reader;
+        this.caller = caller;
     }
 
     /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
     void begin() {
+        requireRights();
         List<@Nullable KeyState> found = reads.size() > KEYS_AT_ONCE_MAX ? null : fromMemory();
         if (found == null) {
             pool.run(reader, this::reserve);
@@ -118,6 +127,7 @@ final class StatesRead {
                 states.add(state);
             }
         }
+        requireRights(); // The read may have waited, and has seen what was written meanwhile.
         return () -> reader.states(states);
     }
 
@@ -151,6 +161,11 @@ final class StatesRead {
 
     private long memoryFor(long bytes) {
         return reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
+    }
+
+    private void requireRights() {
+        Caller now = caller.current();
+        reads.forEach(read -> now.require(Permission.READ, read.key()));
     }
 
     private void requireTime() {

@@ -18,6 +18,7 @@ final class ValueRead {
     /** The read may need the disk. */
     private static final long COLD = -1;
 
+    private final Caller caller;
     private final ServedStore served;
     private final ReadPool pool;
     private final Store store;
@@ -32,6 +33,7 @@ final class ValueRead {
 
     /** @param known a revision of the key that the reader need not be told; 0 for none */
     ValueRead(
+            Caller caller,
             ServedStore served,
             ReadPool pool,
             Store store,
@@ -40,6 +42,7 @@ final class ValueRead {
             ValueReader reader,
             boolean lengthOnly,
             long lag) {
+        this.caller = caller;
         this.served = served;
         this.pool = pool;
         this.store = store;
@@ -137,10 +140,18 @@ final class ValueRead {
 
     private void readAgain() {
         try {
+            requireRight();
             goOn(fromMemory(served, store, key, known, reader, lengthOnly, lag, reservedBytes));
         } catch (StoreException e) { // Such as a store that another one has replaced.
             reader.failed(ServiceException.of(e));
+        } catch (ServiceException e) {
+            reader.failed(e);
         }
+    }
+
+    /** A read that has waited sees what was written meanwhile, so the right must still be there. */
+    private void requireRight() {
+        caller.current().require(Permission.READ, key);
     }
 
     private void readCold() {
@@ -166,6 +177,7 @@ final class ValueRead {
             return () -> goOn(needed);
         }
         Lookup found = wherever(revision);
+        requireRight();
         return () -> goOn(tell(served, found, reader, lengthOnly, revision, lag, reservedBytes));
     }
 

@@ -55,6 +55,7 @@ public final class Users {
 
     /** Returns all users, as far as this node has applied its log. */
     public UserTable table() {
+        state.users().awaitReported(); // Otherwise the table could be older than what a read sees.
         return table;
     }
 

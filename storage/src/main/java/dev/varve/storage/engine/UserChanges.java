@@ -10,7 +10,7 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Reports changes of the rows of users, which their reader holds in memory. Thread safety: the thread that applies
- * entries calls the package-private methods; any thread calls the public ones and {@link #awaitReported}.
+ * entries calls the package-private methods; any thread calls the public ones.
  */
 public final class UserChanges {
 
@@ -90,7 +90,7 @@ public final class UserChanges {
     }
 
     /** Waits until the listener has seen every change of users that is visible now. */
-    void awaitReported() {
+    public void awaitReported() {
         if (reporting.isLocked()) {
             reporting.lock();
             try {
