@@ -4,11 +4,14 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,6 +123,8 @@ final class Overlay {
         HeldKey[] written =
                 new HeldKey[mutations.size() - (removes ? write.ranges.size() : 0) + (note == null ? 0 : 1)];
         int n = 0;
+        // The keys that a later range of this write may remove.
+        NavigableMap<byte[], HeldKey> set = removes ? new TreeMap<>(Arrays::compareUnsigned) : null;
         for (Mutation mutation : mutations) {
             switch (mutation) {
                 case Mutation.OfKey change -> {
@@ -127,12 +132,13 @@ final class Overlay {
                     held.writer = write;
                     held.last = change instanceof Mutation.OfValue put ? put : null;
                     written[n++] = held;
+                    if (set != null) {
+                        set.put(held.key, held);
+                    }
                 }
                 case Mutation.DeleteRange delete -> {
-                    for (int i = 0; i < n; i++) {
-                        if (delete.range().contains(written[i].key)) {
-                            written[i].last = null;
-                        }
+                    if (set != null) {
+                        remove(delete.range(), set);
                     }
                 }
             }
@@ -145,6 +151,15 @@ final class Overlay {
         write.written = written;
         if (removes) {
             removers.add(write);
+        }
+    }
+
+    private static void remove(KeyRange range, NavigableMap<byte[], HeldKey> set) {
+        for (HeldKey held : (range.start() == null ? set : set.tailMap(range.start(), true)).values()) {
+            if (!range.contains(held.key)) {
+                break;
+            }
+            held.last = null;
         }
     }
 

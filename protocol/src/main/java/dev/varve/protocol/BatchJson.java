@@ -17,6 +17,11 @@ public final class BatchJson {
 
     /** Receives conditions and operations in their order. May throw a {@link ProblemException} to reject one. */
     public interface Sink {
+        /** The largest value that the sink takes. */
+        default int valueBytesMax() {
+            return 64 << 20;
+        }
+
         /** The key must have this revision. */
         void ifRevision(byte[] key, String revision);
 
@@ -92,7 +97,7 @@ public final class BatchJson {
      * @throws ProblemException if the body has another form
      */
     public static void parse(byte[] body, Sink sink) {
-        JsonBody.parse(body, body.length, REMEDY, parser -> new BatchJson(parser, sink).parse());
+        JsonBody.parse(body, body.length, sink.valueBytesMax(), REMEDY, parser -> new BatchJson(parser, sink).parse());
     }
 
     private void parse() {
@@ -205,12 +210,15 @@ public final class BatchJson {
         }
         boolean isNumber = member == Member.BY && token.isNumeric();
         expect(token == JsonToken.VALUE_STRING || isNumber, "\"" + name + "\" is not a string.");
-        String text = parser.getString();
+        if (member.isBytes()) {
+            return decode(name, JsonBody.utf8(parser));
+        }
+        String text = JsonBody.shortText(parser);
         return switch (member) {
             case TTL ->
                 valid(ParameterText.timeToLive(text), "\"ttl\" is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
             case BY -> valid(ParameterText.number(text), "\"by\" is not a whole number of up to 64 bits.");
-            default -> member.isBytes() ? decode(name, text) : text;
+            default -> text;
         };
     }
 
@@ -232,8 +240,8 @@ public final class BatchJson {
         throw unknown(name);
     }
 
-    private static byte[] decode(String name, String text) {
-        byte[] bytes = name.endsWith("64") ? Base64Text.decode(text) : Utf8.encode(text);
+    private static byte[] decode(String name, byte @Nullable [] text) {
+        byte[] bytes = text != null && name.endsWith("64") ? Base64Text.decode(text) : text;
         if (bytes == null) {
             throw malformed("\"" + name + "\" "
                     + (name.endsWith("64") ? "is not valid base64." : "contains half of a surrogate pair."));

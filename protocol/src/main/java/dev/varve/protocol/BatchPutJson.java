@@ -2,6 +2,7 @@ package dev.varve.protocol;
 
 import java.util.HashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 
@@ -17,6 +18,11 @@ public final class BatchPutJson {
     public interface Sink {
         /** Receives a key and its value. The receiver owns the arrays. */
         void put(byte[] key, byte[] value);
+
+        /** The largest value that the sink takes. */
+        default int valueBytesMax() {
+            return 64 << 20;
+        }
     }
 
     private static final String REMEDY =
@@ -36,7 +42,7 @@ public final class BatchPutJson {
      * @throws ProblemException if the body is not such an object
      */
     public static void parse(byte[] body, int length, Sink sink) {
-        JsonBody.parse(body, length, REMEDY, new BatchPutJson(sink)::parse);
+        JsonBody.parse(body, length, sink.valueBytesMax(), REMEDY, new BatchPutJson(sink)::parse);
     }
 
     private void parse(JsonParser parser) {
@@ -54,15 +60,14 @@ public final class BatchPutJson {
             if (!names.add(name)) {
                 throw malformed("The name \"" + shown(name) + "\" appears more than once.");
             }
-            sink.put(encode(name, name), encode(parser.getString(), name));
+            sink.put(whole(Utf8.encode(name), name), whole(JsonBody.utf8(parser), name));
         }
         if (parser.nextToken() != null) {
             throw malformed("The body continues after the JSON object.");
         }
     }
 
-    private static byte[] encode(String text, String name) {
-        byte[] bytes = Utf8.encode(text);
+    private static byte[] whole(byte @Nullable [] bytes, String name) {
         if (bytes == null) {
             throw malformed("The member \"" + shown(name) + "\" contains half of a surrogate pair.");
         }

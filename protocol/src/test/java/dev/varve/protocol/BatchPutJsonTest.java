@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -216,5 +218,19 @@ class BatchPutJsonTest {
                 assertThat(e.problem().code()).isEqualTo(ErrorCode.MALFORMED_BODY);
             }
         }
+    }
+
+    @Test
+    void aLongTextIsReadInPiecesThatMaySplitAPair() {
+        String value = "a😀\u00e4".repeat(400_000);
+        byte[] body = ("{\"k\":\"" + value + "\\n\",\"e\":\"\"}").getBytes(StandardCharsets.UTF_8);
+        List<String> values = new ArrayList<>();
+
+        BatchPutJson.parse(body, body.length, (key, bytes) -> values.add(new String(bytes, StandardCharsets.UTF_8)));
+
+        assertThat(values.equals(List.of(value + "\n", ""))).isTrue();
+        byte[] half = ("{\"k\":\"" + value + "\\ud83d\"}").getBytes(StandardCharsets.UTF_8);
+        assertThatThrownBy(() -> BatchPutJson.parse(half, half.length, (key, bytes) -> {}))
+                .hasMessageContaining("surrogate");
     }
 }

@@ -25,10 +25,19 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
      * The memory of an entry besides its key and value, for arrays and objects. Short entries need more memory than
      * their JSON.
      */
-    private static final int ENTRY_BYTES = 100;
+    private static final int ENTRY_BYTES = 200;
 
-    /** How many entries that memory is reserved for at once. Fewer entries need little. */
-    private static final int ENTRIES_STEP = 4096;
+    /** The same for a condition, or a change that the leader computes. */
+    private static final int COMPUTED_BYTES = 600;
+
+    /** The entries of one batch may take a third of the heap. */
+    private static final long ENTRIES_BYTES_MAX = Runtime.getRuntime().maxMemory() / 3;
+
+    /** Applying a deleted range takes time for each one before it, and all writes wait meanwhile. */
+    private static final int RANGES_MAX = 8192;
+
+    /** So much of that memory is reserved at once. Fewer entries need little. */
+    private static final int STEP_BYTES = 400 << 10;
 
     /** The length of the longest counter. */
     private static final int COUNTER_BYTES_MAX = 20;
@@ -43,7 +52,11 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private final BitSet increments = new BitSet();
 
     private int conditions;
-    private int entries;
+    private int ranges;
+
+    /** The memory that the entries need. */
+    private long neededBytes;
+
     private long entriesBytes;
     private long sizeBytes;
 
@@ -79,6 +92,11 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         entriesBytes = 0;
     }
 
+    @Override
+    public int valueBytesMax() {
+        return limits.valueBytesMax();
+    }
+
     // ---- Conditions ----
 
     @Override
@@ -111,33 +129,33 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         if (++conditions > SizeLimits.CONDITIONS_MAX) {
             throw malformed("There are more than " + SizeLimits.CONDITIONS_MAX + " conditions.");
         }
-        add(key, valueBytes);
+        add(key, valueBytes, COMPUTED_BYTES);
     }
 
     // ---- Changes ----
 
     @Override
     public void put(byte[] key, byte[] value) {
-        add(key, value.length);
+        add(key, value.length, ENTRY_BYTES);
         write.put(key, value);
     }
 
     @Override
     public void put(byte[] key, byte[] value, Duration timeToLive) {
-        add(key, value.length);
+        add(key, value.length, COMPUTED_BYTES);
         write.put(key, value, timeToLive);
     }
 
     @Override
     public void increment(byte[] key, long by) {
-        add(key, COUNTER_BYTES_MAX);
+        add(key, COUNTER_BYTES_MAX, COMPUTED_BYTES);
         increments.set(write.size());
         write.increment(key, by);
     }
 
     @Override
     public void delete(byte[] key) {
-        add(key, 0);
+        add(key, 0, ENTRY_BYTES);
         write.delete(key);
     }
 
@@ -146,8 +164,11 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         if (prefix != null && (start != null || end != null)) {
             throw malformed("A \"deleteRange\" has \"prefix\" and also \"start\" or \"end\".");
         }
-        add(prefix != null ? prefix : start == null ? new byte[0] : start, 0);
-        add(end == null ? new byte[0] : end, 0);
+        if (++ranges > RANGES_MAX) {
+            throw Limits.tooManyEntries("The batch deletes more than " + RANGES_MAX + " ranges.", "");
+        }
+        add(prefix != null ? prefix : start == null ? new byte[0] : start, 0, ENTRY_BYTES);
+        add(end == null ? new byte[0] : end, 0, ENTRY_BYTES);
         RangeQuery range = prefix == null ? RangeQuery.between(bound(start), bound(end)) : RangeQuery.prefix(prefix);
         Parameters.requireBounds(range, all);
         write.deleteRange(range);
@@ -159,7 +180,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     }
 
     /** Checks the sizes of an entry, and of all so far. */
-    private void add(byte[] key, int valueBytes) {
+    private void add(byte[] key, int valueBytes, int entryBytes) {
         if (key.length > limits.keyBytesMax()) {
             throw Limits.keyTooLarge(key.length, limits);
         }
@@ -170,7 +191,13 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         if (sizeBytes > limits.writeBytesMax()) {
             throw Limits.batchTooLarge(-1, limits);
         }
-        if (++entries % ENTRIES_STEP == 0) {
+        neededBytes += entryBytes;
+        if (neededBytes > ENTRIES_BYTES_MAX) {
+            throw Limits.tooManyEntries(
+                    "The entries of the batch need more than " + ENTRIES_BYTES_MAX + " bytes of memory.",
+                    ", or start the server with a larger --memory");
+        }
+        if (neededBytes % STEP_BYTES < entryBytes) {
             reserveEntries();
         }
     }
@@ -180,7 +207,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
      * can succeed when no other request is in progress.
      */
     private void reserveEntries() {
-        long bytes = (long) ENTRIES_STEP * ENTRY_BYTES;
+        long bytes = STEP_BYTES;
         if (leaseBytes + entriesBytes + bytes > memory.capacityBytes()) {
             return;
         }

@@ -54,6 +54,11 @@ final class Limits {
                         + " its value for the JSON");
     }
 
+    /** @param otherRemedy continues the advice to send less; may be empty */
+    static ProblemException tooManyEntries(String detail, String otherRemedy) {
+        return new ProblemException(ErrorCode.BATCH_TOO_LARGE, detail, "Send the batch in parts" + otherRemedy + ".");
+    }
+
     /** The error for a large body on a route that needs none. */
     static ProblemException uselessBody(long limitBytes) {
         return new ProblemException(

@@ -213,15 +213,21 @@ final class CommandReader extends Intake {
             awaitBody();
         } else if (leaseBytes() == 0) {
             withMemory(bytes, () -> {
-                decoder.grant(Math.max(bytes, leaseBytes()));
+                grant();
                 awaitBody();
             });
         } else if (growLease(Math.max(bytes, 2 * leaseBytes())) || growLease(bytes)) {
-            decoder.grant(Math.max(bytes, leaseBytes()));
+            grant();
         } else {
             releaseLease();
             decoder.drop();
         }
+    }
+
+    /** Lets the command grow into its memory, but not beyond the limit for its size. */
+    private void grant() {
+        long room = connection.server().commandBytesMax() - decoder.bytes();
+        decoder.grant(decoder.memoryBytes() + Math.clamp(leaseBytes() - decoder.memoryBytes(), 0, room));
     }
 
     private void dropEmptyInput() {

@@ -141,12 +141,17 @@ final class RespServer {
      */
     @Nullable
     String tooLarge(String what, long sizeBytes, long memoryBytes) {
-        long max = Math.max(limits.writeBytesMax(), limits.valueBytesMax()) + ARGUMENTS_BYTES;
+        long max = commandBytesMax();
         if (sizeBytes > max) {
             return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
                     + " are allowed. The server's option --max-batch-bytes sets the limit";
         }
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
+    }
+
+    /** The maximum size of a command or a transaction. */
+    long commandBytesMax() {
+        return Math.max(limits.writeBytesMax(), limits.valueBytesMax()) + ARGUMENTS_BYTES;
     }
 
     /** The memory that one command, one reply or one transaction may take. */
