@@ -120,9 +120,9 @@ final class Computation {
         return readBytes;
     }
 
-    /** Returns the size of the values that were read or computed, beyond those in a command of this size. */
+    /** Returns the memory for the values that were read or computed, beyond those in a command of this size. */
     synchronized long valueBytes(long commandBytes) {
-        return readBytes + Math.max(0, writtenBytes - commandBytes);
+        return readBytes + (1 + PendingCommand.LOG_COPIES) * Math.max(0, writtenBytes - commandBytes);
     }
 
     /** Drops all values. They have to be read and computed again. */

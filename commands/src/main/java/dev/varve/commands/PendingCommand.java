@@ -51,6 +51,12 @@ final class PendingCommand implements WriteCallback {
      */
     private static final int LARGE_BYTES = 16 << 10;
 
+    /** Commands of this size are encoded only when there is memory for that, under the lock. */
+    private static final int HUGE_BYTES = 512 << 10;
+
+    /** A write is copied when it is encoded, and once more into an entry of the log. */
+    static final int LOG_COPIES = 2;
+
     final WriteSequencer sequencer;
     final Command command;
     /**
@@ -78,7 +84,7 @@ final class PendingCommand implements WriteCallback {
     /** Results of cold reads by index of the condition; null before the first. */
     @Nullable
     ConditionResult @Nullable [] findings;
-    /** The memory that the command holds for values; null if it computes nothing. */
+    /** The memory that the command holds for values; null if it is small and computes nothing. */
     final ValueMemory.@Nullable Share valueShare;
 
     /** Whether a cold read has found no memory for its value. */
@@ -155,8 +161,9 @@ final class PendingCommand implements WriteCallback {
         this.conditions = conditions(command, note);
         this.usersRevision = command.sender().usersRevision();
         this.computation = command.computed().isEmpty() ? null : new Computation(command, state);
-        this.valueShare = computation == null ? null : new ValueMemory.Share();
-        if (computation == null || (sizeBytes >= LARGE_BYTES && isGuessed(computation, state))) {
+        boolean huge = sizeBytes >= HUGE_BYTES;
+        this.valueShare = computation == null && !huge ? null : new ValueMemory.Share();
+        if (!huge && (computation == null || (sizeBytes >= LARGE_BYTES && isGuessed(computation, state)))) {
             write(proposer);
         }
     }
@@ -249,10 +256,11 @@ final class PendingCommand implements WriteCallback {
 
     /** Holds just the memory for the values that were read and computed. Returns false if there is too little. */
     boolean holdsComputed(ValueMemory memory) {
-        if (computation == null || valueShare == null) {
+        if (valueShare == null) {
             return true;
         }
-        long bytes = computation.valueBytes(sizeBytes);
+        long bytes = (sizeBytes >= HUGE_BYTES ? LOG_COPIES * sizeBytes : 0)
+                + (computation == null ? 0 : computation.valueBytes(sizeBytes));
         memory.reduce(valueShare, bytes);
         return memory.tryHold(valueShare, bytes);
     }
@@ -261,7 +269,9 @@ final class PendingCommand implements WriteCallback {
     void awaitMemory(ValueMemory memory) {
         findings = null;
         lacksMemory = false;
-        Objects.requireNonNull(computation).forget();
+        if (computation != null) {
+            computation.forget();
+        }
         memory.await(this, Objects.requireNonNull(valueShare));
     }
 

@@ -8,8 +8,8 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory for the stored values that commands read, and for the values that they compute. A command such as a copy
- * is short, but holds a whole value until it is answered.
+ * The memory for the stored values that commands read, for the values that they compute, and for the copies that the
+ * log makes of large writes. A command such as a rename is short, but holds a whole value until it is answered.
  *
  * <p>A command takes memory as it finds that it needs some. If there is none, the command drops its values and waits
  * until there is enough for any command. So no command waits for memory while it holds some, and each waits at most
@@ -22,7 +22,7 @@ final class ValueMemory {
 
     private final long capacityBytes;
 
-    /** The most that one command needs: the values that it reads, and those that it computes. */
+    /** The most that is counted for one command, so that every command fits. */
     private final long commandBytesMax;
 
     @GuardedBy("this")
@@ -50,7 +50,8 @@ final class ValueMemory {
     }
 
     /** Lets a command hold at least so many bytes. Returns false if they are not free, or if others wait. */
-    boolean tryHold(Share share, long bytes) {
+    boolean tryHold(Share share, long wanted) {
+        long bytes = Math.min(wanted, commandBytesMax);
         if (bytes <= FREE_BYTES) {
             return true;
         }

@@ -132,7 +132,9 @@ class LargeValuesTest {
             coldReads.runAll();
         }
 
-        assertThat(log.pending()).as("each has the old and the new value").isEqualTo(2);
+        assertThat(log.pending())
+                .as("it has the old value, and the new one with its copies")
+                .isEqualTo(1);
         nothingIsLeftInFlight();
         assertThat(answers).allMatch(answer -> answer.committed > 0);
         for (int i = 0; i < KEYS; i++) {
@@ -140,6 +142,20 @@ class LargeValuesTest {
                     .hasSize(4002)
                     .endsWith(1, 2);
         }
+    }
+
+    @Test
+    void largePutsAreEncodedOneAfterTheOther() {
+        int[] encoded = new int[1];
+        log.whilePreparing = () -> encoded[0]++;
+        List<Answer> answers = IntStream.range(0, 4)
+                .mapToObj(i -> submit(Command.put(key(i), new byte[1 << 20])))
+                .toList();
+        Answer small = submit(Command.put(key(5), key(5)));
+
+        assertThat(encoded[0]).as("the first one and the small one").isEqualTo(2);
+        nothingIsLeftInFlight();
+        assertThat(small.committed).isLessThan(answers.get(1).committed);
     }
 
     @Test

@@ -41,7 +41,8 @@ public final class CommandRouter {
      */
     private static final int FORWARDED_MAX = 512;
 
-    private static final long FORWARDED_BYTES_MAX = 16 << 20;
+    private static final long FORWARDED_BYTES_MAX =
+            Math.min(16 << 20, Runtime.getRuntime().maxMemory() / 16);
 
     /** More slots than forwarded commands, because a command with an unknown outcome keeps its slot while it waits. */
     private static final int SLOTS = 4 * FORWARDED_MAX;

@@ -131,11 +131,38 @@ public final class RaftProposer implements Proposer {
         void ended(long logBytes);
     }
 
-    private record Write(ByteBuffer frames, WriteCallback callback) {
+    private static final class Write {
+
+        private static final ByteBuffer PROPOSED = ByteBuffer.allocate(0);
+
+        private final WriteCallback callback;
+        private final int logBytes;
+        private ByteBuffer frames;
+
+        Write(ByteBuffer frames, WriteCallback callback) {
+            this.frames = frames;
+            this.callback = callback;
+            this.logBytes = frames.hasRemaining() ? RecordHeader.BYTES + frames.limit() : 0;
+        }
+
+        WriteCallback callback() {
+            return callback;
+        }
 
         /** Returns the size of the write in the log if it had an entry of its own. */
         int logBytes() {
-            return frames.hasRemaining() ? RecordHeader.BYTES + frames.limit() : 0;
+            return logBytes;
+        }
+
+        ByteBuffer frames() {
+            return frames;
+        }
+
+        /** Returns the frames for the last time. The entry of the log has a copy, and they can be large. */
+        ByteBuffer takeFrames() {
+            ByteBuffer taken = frames;
+            frames = PROPOSED;
+            return taken;
         }
     }
 
@@ -213,7 +240,7 @@ public final class RaftProposer implements Proposer {
             entries.add(entry);
             inFlight++;
             watch.proposed();
-            log.propose(entry.writes.stream().map(Write::frames).toList(), entry);
+            log.propose(entry.writes.stream().map(Write::takeFrames).toList(), entry);
         }
     }
 

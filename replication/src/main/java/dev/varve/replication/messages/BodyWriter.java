@@ -8,6 +8,8 @@ import java.util.Arrays;
 /** Encodes the body of a message between nodes, little-endian. Not thread-safe. */
 public final class BodyWriter {
 
+    private static final int GROWTH_BYTES_MAX = 1 << 20;
+
     private ByteBuffer out;
 
     public BodyWriter(int expectedBytes) {
@@ -63,7 +65,7 @@ public final class BodyWriter {
 
     private ByteBuffer room(int more) {
         if (out.remaining() < more) {
-            int capacity = Math.max(Math.addExact(out.position(), more), 2 * out.capacity());
+            int capacity = Math.addExact(out.position(), more) + Math.min(out.capacity(), GROWTH_BYTES_MAX);
             out = ByteBuffer.allocate(capacity).order(ByteOrder.LITTLE_ENDIAN).put(out.flip());
         }
         return out;

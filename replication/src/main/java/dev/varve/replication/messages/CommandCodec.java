@@ -76,7 +76,10 @@ public final class CommandCodec {
     public static byte[] encode(Forwarded forwarded) {
         List<Condition> conditions = forwarded.command().conditions();
         List<Mutation> mutations = forwarded.command().effects().mutations();
-        BodyWriter out = new BodyWriter(256).i32(forwarded.timeoutMillis()).u16(conditions.size());
+        BodyWriter out = new BodyWriter(
+                        Math.toIntExact(256 + forwarded.command().sizeBytes()))
+                .i32(forwarded.timeoutMillis())
+                .u16(conditions.size());
         for (Condition condition : conditions) {
             switch (condition) {
                 case Condition.Exists exists -> out.u8(EXISTS).shortBytes(exists.key());

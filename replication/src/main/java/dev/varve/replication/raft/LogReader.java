@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class LogReader {
 
+    /** The window of a scanner grows with its largest entry. A larger one is not kept. */
+    private static final int KEPT_BYTES_MAX = 512 << 10;
+
     private final Log log;
 
     /** The scanner after the last entry that was read. A read of another position starts a new scanner. */
@@ -60,7 +63,9 @@ final class LogReader {
             throw new CorruptionException(
                     segment.name().toString(), LogPosition.offset(position), "this is not entry " + index);
         }
-        scanner = at;
+        ByteBuffer salted = at.payload();
+        boolean kept = salted.limit() <= KEPT_BYTES_MAX;
+        scanner = kept ? at : null;
         segmentNumber = segment.number();
         return new LogEntry(
                 header.type(),
@@ -68,13 +73,18 @@ final class LogReader {
                 header.term(),
                 header.timeMicros(),
                 header.firstRevision(),
-                plain(at.payload(), segment.id(), LogPosition.offset(position) + RecordHeader.BYTES));
+                plain(salted, kept, segment.id(), LogPosition.offset(position) + RecordHeader.BYTES));
     }
 
-    /** Returns frames with unsalted checksums. The given frames are from a segment, and have been verified. */
-    private static ByteBuffer plain(ByteBuffer salted, long segmentId, int base) {
-        ByteBuffer copy = ByteBuffer.allocate(salted.limit()).order(ByteOrder.LITTLE_ENDIAN);
-        copy.put(salted.duplicate().position(0)).flip();
+    /**
+     * Returns frames with unsalted checksums. The given frames are from a segment, and have been verified.
+     *
+     * @param kept false if the given frames may be changed
+     */
+    private static ByteBuffer plain(ByteBuffer salted, boolean kept, long segmentId, int base) {
+        ByteBuffer frames = salted.duplicate().position(0);
+        ByteBuffer copy =
+                (kept ? ByteBuffer.allocate(salted.limit()).put(frames).flip() : frames).order(ByteOrder.LITTLE_ENDIAN);
         for (int at = 0; at < copy.limit(); at += (int) Frames.length(copy, at)) {
             copy.putInt(at, copy.getInt(at) ^ Checksum.salt(segmentId, base + at));
         }

@@ -33,6 +33,10 @@ public record RaftParts(
 
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
+        log.onEntry(new MessagesInFlight(
+                options.getMaxReplicatorInflightMsgs(),
+                Runtime.getRuntime().maxMemory(),
+                options::setMaxReplicatorInflightMsgs)::saw);
         return log;
     }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +68,7 @@ public final class VarveLogStorage implements LogStorage {
     private boolean stopping;
 
     private volatile boolean waitsForSpace;
+    private volatile IntConsumer onEntry = bytes -> {};
 
     /** The first index of the log as JRaft knows it. */
     private volatile long raftFirstIndex;
@@ -89,6 +91,11 @@ public final class VarveLogStorage implements LogStorage {
         this.members = members;
         this.onUnreadable = onUnreadable;
         this.later = later;
+    }
+
+    /** Reports the size of each entry that is appended, or read from the disk. */
+    void onEntry(IntConsumer listener) {
+        onEntry = listener;
     }
 
     @Override
@@ -150,7 +157,11 @@ public final class VarveLogStorage implements LogStorage {
         }
         try {
             dev.varve.storage.log.LogEntry entry = reader.entry(index);
-            return entry == null ? null : RaftEntries.toRaft(entry);
+            if (entry == null) {
+                return null;
+            }
+            onEntry.accept(entry.payload().limit());
+            return RaftEntries.toRaft(entry);
         } catch (IOException | RuntimeException e) {
             logger.error("entry {} of the log cannot be read", index, e);
             long term = durableTerm(index);
@@ -195,6 +206,7 @@ public final class VarveLogStorage implements LogStorage {
             List<dev.varve.storage.log.LogEntry> converted = new ArrayList<>(entries.size());
             for (LogEntry entry : entries) {
                 dev.varve.storage.log.LogEntry next = RaftEntries.toLog(entry, time);
+                onEntry.accept(next.payload().limit());
                 time = next.timeMicros();
                 converted.add(next);
             }

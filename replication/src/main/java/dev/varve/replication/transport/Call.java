@@ -2,6 +2,7 @@ package dev.varve.replication.transport;
 
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,11 @@ import org.slf4j.LoggerFactory;
 record Call(long number, ByteBuf frame, long deadlineNanos, InvokeCallback callback, Executor fallback) {
 
     private static final Logger logger = LoggerFactory.getLogger(Call.class);
+
+    /** Returns this call without its request, which can be large, and is sent only once. */
+    Call sent() {
+        return new Call(number, Unpooled.EMPTY_BUFFER, deadlineNanos, callback, fallback);
+    }
 
     /** Ends the call. Must be called exactly once. */
     void complete(@Nullable Object answer, @Nullable Throwable failure) {

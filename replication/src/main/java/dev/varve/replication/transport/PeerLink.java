@@ -187,6 +187,7 @@ final class PeerLink {
     }
 
     private void write(Channel channel, Call call) {
+        calls.replace(call.number(), call.sent());
         var _ = channel.write(call.frame().retainedDuplicate(), channel.voidPromise());
         if (!flushing) {
             flushing = true;
@@ -365,7 +366,7 @@ final class PeerLink {
         lastFailure = "";
         loggedFailures.clear();
         logger.info("connected to {} at {}", peer, channel.remoteAddress());
-        calls.values().forEach(call -> write(channel, call));
+        List.copyOf(calls.values()).forEach(call -> write(channel, call));
         transport.connected(peer);
     }
 

@@ -195,10 +195,11 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             answer.fail("this node does not handle message number " + frame.message());
             return;
         }
+        int message = frame.message(); // The reply must not keep the frame, which can be large.
         try {
             ordered.execute(() -> {
                 try {
-                    handler.handle(from, frame.body(), body -> answer.sendOwn(frame.message(), body));
+                    handler.handle(from, frame.body(), body -> answer.sendOwn(message, body));
                 } catch (RuntimeException e) {
                     logger.error("the handler of message {} failed", frame.message(), e);
                     answer.fail("the node failed to process the request: " + e);

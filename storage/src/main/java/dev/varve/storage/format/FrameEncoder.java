@@ -10,6 +10,8 @@ import java.util.Arrays;
  */
 public final class FrameEncoder {
 
+    private static final int LARGE_BYTES = 1 << 20;
+
     private static final int U16_MAX = 0xffff;
 
     private ByteBuffer bytes;
@@ -84,8 +86,10 @@ public final class FrameEncoder {
     private void reserve(int more) {
         int needed = Math.addExact(bytes.position(), more);
         if (needed > bytes.capacity()) {
+            // A large write usually grows only by the row of its request.
+            long step = bytes.capacity() < LARGE_BYTES ? bytes.capacity() : bytes.capacity() / 8;
             ByteBuffer larger =
-                    allocate(Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16, 2L * bytes.capacity())));
+                    allocate(Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16, bytes.capacity() + step)));
             larger.put(bytes.flip());
             bytes = larger;
         }
