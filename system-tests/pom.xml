@@ -38,6 +38,11 @@
       <artifactId>archunit</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-pkitesting</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- Named by classes that tests use. -->
     <dependency>
       <groupId>com.google.errorprone</groupId>

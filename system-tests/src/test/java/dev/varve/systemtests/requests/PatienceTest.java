@@ -1,0 +1,264 @@
+package dev.varve.systemtests.requests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.SimulatedTime;
+import dev.varve.server.Timeouts;
+import dev.varve.server.VarveServer;
+import dev.varve.systemtests.Program;
+import dev.varve.systemtests.requests.Wire.Answer;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * After every request, a connection rests, stops in the middle of the next request, or stops reading. The server has
+ * its default timeouts, and a clock that the test moves past each of them.
+ */
+@Tag("proof")
+@ParameterizedClass(name = "TLS: {0}")
+@ValueSource(booleans = {false, true})
+@Timeout(3 * Program.PATIENCE_SECONDS)
+class PatienceTest {
+
+    private static final Timeouts TIMEOUTS = Timeouts.defaults();
+    private static final Duration MARGIN = Duration.ofSeconds(1);
+    private static final Input INPUT = Input.under("app/");
+
+    /** The answers to so many reads of the large value do not fit into the buffers of the sockets. */
+    private static final int LARGE_READS = 100;
+
+    private static final int LARGE_BYTES = 128 << 10;
+
+    private record Client(Row row, Wire wire) {
+        boolean watches() {
+            return row.isFor("GET /v1/watch");
+        }
+
+        boolean hasQuit() {
+            return row.isFor("quit");
+        }
+    }
+
+    private final SimulatedTime time = new SimulatedTime();
+    private final List<Wire> opened = new ArrayList<>();
+    private final boolean encrypted;
+    private @Nullable SSLContext tls;
+    private VarveServer server;
+
+    PatienceTest(boolean encrypted) {
+        this.encrypted = encrypted;
+    }
+
+    @BeforeEach
+    void start(@TempDir Path directory) throws Exception {
+        Certificate certificate = Certificate.create();
+        tls = encrypted ? certificate.trusting() : null;
+        server = time.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .tls(certificate::files)
+                .insecure(true)
+                .eventLoops(1)
+                .build());
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        for (Wire wire : opened) {
+            wire.close();
+        }
+        server.close();
+    }
+
+    private Wire connect(boolean redis) throws IOException {
+        opened.add(
+                new Wire((redis ? Objects.requireNonNull(server.respAddress()) : server.httpAddress()).getPort(), tls));
+        return opened.getLast();
+    }
+
+    /** Opens a connection for each row, which has sent its request and read the answer. */
+    private List<Client> clients() throws IOException {
+        List<Client> clients = new ArrayList<>();
+        for (Row row : Requests.all()) {
+            Wire wire = connect(row.isRedis());
+            wire.call(row, INPUT, null);
+            clients.add(new Client(row, wire));
+        }
+        return clients;
+    }
+
+    private long metric(String name) throws IOException {
+        try (Wire wire = new Wire(server.httpAddress().getPort(), null)) {
+            return (long) Double.parseDouble(
+                    wire.http("GET /metrics", "", null).text().replaceAll("(?s).*\n" + name + " (\\S+).*", "$1"));
+        }
+    }
+
+    /** Moves the clock, and waits until the server has checked all timeouts, as a deadline on the same loop shows. */
+    private void pass(Duration duration) throws IOException {
+        metric("varve_connections"); // The loop has read what was sent before.
+        time.skip(duration);
+        try (Wire probe = new Wire(server.httpAddress().getPort(), null)) {
+            Row late = new Row(Row.Need.WRITE, "PUT /put?key=probe&timeout=1ms", "never complete");
+            probe.sendMost(late.bytes(INPUT, null));
+            assertThat(probe.answer(late).status()).isEqualTo(503);
+        }
+    }
+
+    /** The next reply belongs to the next command. */
+    private static void assertUsable(Client client) throws IOException {
+        if (client.row.isRedis()) {
+            assertThat(client.wire.call("ECHO", "mine").text())
+                    .as("after %s", client.row)
+                    .isEqualTo(client.row.isFor("multi") ? "+QUEUED\r\n" : "$4\r\nmine\r\n");
+        } else {
+            assertThat(client.wire.http("GET /livez", "", null).status())
+                    .as("after %s", client.row)
+                    .isEqualTo(200);
+        }
+    }
+
+    @Test
+    void aRedisConnectionRestsForEverAndAnHttpConnectionUntilItsTimeout() throws IOException {
+        List<Client> clients = clients();
+        Wire unused = connect(true);
+        Wire blankLine = connect(true);
+        blankLine.send(List.of("\r\n".getBytes(StandardCharsets.US_ASCII)));
+
+        for (Duration rest : List.of(TIMEOUTS.header(), TIMEOUTS.body(), TIMEOUTS.request(), TIMEOUTS.write())) {
+            pass(rest.plus(MARGIN));
+            for (Client client : clients) {
+                if (!client.watches() && !client.hasQuit()) {
+                    assertUsable(client);
+                }
+            }
+        }
+        pass(TIMEOUTS.idle().plus(MARGIN));
+        pass(Duration.ofHours(10));
+
+        assertThat(connect(true).call("SET", "app/morning", "1").text()).startsWith("+OK");
+        assertThat(unused.call("PING").text()).startsWith("+PONG");
+        assertThat(blankLine.call("PING").text()).startsWith("+PONG");
+        for (Client client : clients) {
+            if (client.watches()) {
+                assertThat(client.wire.watchUntil("app/morning")).contains("app/morning");
+            } else if (client.row.isRedis() && !client.hasQuit()) {
+                assertUsable(client);
+            } else {
+                assertThat(client.wire.rest()).as("after %s", client.row).isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void aServerThatStopsSendsNothingToRestingRedisConnections() throws IOException {
+        List<Wire> wires = new ArrayList<>(clients().stream()
+                .filter(client -> client.row.isRedis())
+                .map(Client::wire)
+                .toList());
+        wires.add(connect(true));
+        pass(MARGIN);
+
+        server.close();
+
+        for (Wire wire : wires) {
+            assertThat(wire.rest()).isEmpty();
+        }
+    }
+
+    @Test
+    void anUnfinishedRequestGetsOneErrorAndChangesNothing() throws IOException {
+        List<Client> clients = new ArrayList<>();
+        for (Client client : clients()) {
+            if (client.watches() || client.hasQuit()) {
+                client.wire.close(); // It takes no further request.
+            } else {
+                clients.add(client);
+            }
+        }
+        long revision = server.store().revision();
+        for (Client client : clients) {
+            client.wire.sendMost(
+                    client.row.bytes(INPUT.withBytes("1".repeat(client.row.has("$value") ? 20_000 : 5)), null));
+        }
+
+        pass(Duration.ZERO);
+        pass(TIMEOUTS.body().plus(MARGIN));
+
+        for (Client client : clients) {
+            Answer answer = client.wire.answer(client.row);
+            assertThat(answer.text())
+                    .as("%s", client.row)
+                    .containsAnyOf("took longer than", "too slowly", " 408 ")
+                    .startsWith(client.row.isRedis() ? "-ERR " : "HTTP/1.1 408 ");
+            // The server cannot know that a head which is not complete asks for no body.
+            assertThat(client.wire.rest())
+                    .as("%s", client.row)
+                    .matches(client.row.line().startsWith("HEAD") ? "(?s)(\\{.*)?" : "");
+        }
+        assertThat(server.store().revision()).isEqualTo(revision);
+        assertThat(metric("varve_request_memory_bytes")).isZero();
+    }
+
+    @Test
+    void aClientThatStopsReadingIsResetAndHoldsNothing() throws IOException {
+        List<Client> clients =
+                clients().stream().filter(client -> !client.hasQuit()).toList();
+        Wire other = connect(true);
+        other.call("SET", "large", "x".repeat(LARGE_BYTES));
+        for (Client client : clients) {
+            if (client.watches()) {
+                continue; // It may take any time, and catches up from the log.
+            }
+            if (client.row.isFor("multi")) {
+                client.wire.call("DISCARD");
+            }
+            Row read = new Row(
+                    Row.Need.READ,
+                    client.row.isRedis() ? "get large" : "GET /read?key=large",
+                    client.row.isRedis() ? null : "");
+            client.wire.send(Collections.nCopies(LARGE_READS, read.bytes(INPUT, null)).stream()
+                    .flatMap(List::stream)
+                    .toList());
+        }
+
+        // Only the watch, the other client and the request for the metric stay.
+        while (metric("varve_connections") > 3) {
+            pass(TIMEOUTS.write().plus(MARGIN));
+            assertThat(other.call("INCR", "other").isError()).isFalse();
+        }
+
+        for (Client client : clients) {
+            if (client.watches()) {
+                other.call("SET", "app/later", "1");
+                assertThat(client.wire.watchUntil("app/later")).contains("app/later");
+            } else {
+                assertThat(client.wire.rest())
+                        .as("after %s", client.row)
+                        .doesNotContain("-ERR", "-LOADING", "problem+json");
+            }
+            client.wire.close();
+        }
+        while (metric("varve_request_memory_bytes") > 0) {
+            pass(MARGIN);
+        }
+    }
+}

@@ -1,0 +1,182 @@
+package dev.varve.systemtests.requests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.http.RouteTable;
+import dev.varve.server.resp.RedisTable;
+import dev.varve.systemtests.requests.Row.Need;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** At least one request for each route and each Redis command. See {@link Input} for the placeholders. */
+final class Requests {
+
+    /** Each line has the right that the command needs, and its words. */
+    private static final String REDIS = """
+            NOTHING auth $text
+            NOTHING quit
+            NOTHING reset
+            LOGIN hello 2 setname $text
+            LOGIN ping $value
+            LOGIN echo $value
+            LOGIN select 0
+            LOGIN readonly
+            LOGIN readwrite
+            LOGIN client id
+            LOGIN client getname
+            LOGIN client setname $text
+            LOGIN client setinfo lib-name $text
+            LOGIN client info
+            LOGIN client list
+            LOGIN client reply on
+            LOGIN client no-evict on
+            LOGIN client no-touch on
+            LOGIN command
+            LOGIN command count
+            LOGIN command docs <$text>
+            LOGIN command info <set>
+            LOGIN config get <$text>
+            ADMIN config set notify-keyspace-events $text
+            LOGIN info
+            LOGIN info <$text>
+            LOGIN time
+            LOGIN role
+            LOGIN wait 0 1
+            MONITOR lastsave
+            LOGIN acl whoami
+            LOGIN module list
+            LOGIN multi
+            LOGIN exec
+            LOGIN discard
+            LOGIN unwatch
+            LOGIN script load $text
+            LOGIN script exists <$text>
+            LOGIN keys $prefix*
+            LOGIN keys *
+            LOGIN scan 0 match $prefix* count 100000
+            LOGIN scan 0 count 100000
+            LOGIN randomkey
+            LOGIN dbsize
+            READ memory usage $key
+            READ object encoding $key
+            READ exists <$key>
+            READ touch <$key>
+            READ type $key
+            READ ttl $key
+            READ pttl $key
+            READ expiretime $key
+            READ pexpiretime $key
+            READ get $key
+            READ getex $key
+            READ mget <$key>
+            READ strlen $key
+            READ getrange $key 0 -1
+            READ watch <$key>
+            WRITE expire $key 100000
+            WRITE pexpire $key 100000000
+            WRITE expireat $key 9999999999
+            WRITE pexpireat $key 9999999999000
+            WRITE persist $key
+            WRITE getex $key ex 100000
+            WRITE incr $key
+            WRITE decr $key
+            WRITE incrby $key $text
+            WRITE decrby $key $text
+            WRITE incrbyfloat $key $text
+            WRITE eval $script 1 $key $value
+            WRITE evalsha $sha 1 $key $value
+            WRITE setnx $key $value
+            WRITE msetnx <$key $value>
+            WRITE set $key $value ifeq $value
+            WRITE append $key $value
+            WRITE setrange $key 4000000 $value
+            WRITE copy $key $other replace
+            WRITE renamenx $key $other
+            WRITE rename $key $other
+            WRITE set $key $value
+            WRITE set $key $value xx get keepttl
+            WRITE setex $key 100000 $value
+            WRITE psetex $key 100000000 $value
+            WRITE getset $key $value
+            WRITE getdel $key
+            WRITE mset <$key $value>
+            WRITE del <$key>
+            WRITE unlink <$key>
+            ADMIN script flush
+            ALL_KEYS flushdb
+            ALL_KEYS flushall
+            """;
+
+    /** Each line has the right, method and target, and perhaps a body. {@code GET} stands for {@code HEAD} too. */
+    private static final String HTTP = """
+            NOTHING GET /
+            NOTHING GET /openapi.json
+            NOTHING GET /livez
+            NOTHING GET /readyz
+            LOGIN GET /v1/whoami
+            MONITOR GET /metrics
+            MONITOR GET /v1/cluster
+            MONITOR GET /v1/cluster/digests
+            MONITOR GET /v1/admin/damage
+            ADMIN POST /v1/cluster/members?id=$text
+            ADMIN POST /v1/cluster/members/$text/promote
+            ADMIN DELETE /v1/cluster/members?id=$text
+            ADMIN POST /v1/cluster/transfer-leadership?to=$text
+            ADMIN POST /v1/cluster/compare
+            ADMIN POST /v1/admin/scrub
+            ADMIN PUT /v1/users/$text {"rights":[<{"read":"$key"}>]}
+            ADMIN GET /v1/users
+            ADMIN GET /v1/users/$text
+            ADMIN POST /v1/users/$text/secrets
+            ADMIN DELETE /v1/users/$text/secrets/$text
+            ADMIN DELETE /v1/users/$text
+            READ GET /read?key=$key
+            READ GET /v1/key?key=$key
+            READ GET /range?start=$prefix%00&end=$prefix~
+            READ GET /v1/keys?prefix=$prefix
+            READ GET /v1/keys?prefix=$prefix&reverse=true&limit=1&keys_only=true
+            READ GET /v1/keys?prefix=$prefix&count_only=true
+            READ GET /v1/watch?prefix=$prefix
+            ALL_KEYS GET /v1/keys?keys_only=true&limit=1000
+            ALL_KEYS GET /v1/keys?count_only=true
+            WRITE POST /v1/increment?key=$key
+            WRITE POST /v1/batch {"if":[<{"key":"$key","value":"$value"}>],"do":[{"delete":{"key":"$other"}}]}
+            WRITE POST /v1/batch {"do":[<{"increment":{"key":"$key"}}>]}
+            WRITE POST /v1/batch {"do":[<{"put":{"key":"$key","value":"$value","ttl":"1d"}}>]}
+            WRITE POST /v1/batch {"do":[<{"delete":{"key":"$key"}}>]}
+            WRITE POST /v1/batch {"do":[<{"deleteRange":{"prefix":"$key"}}>]}
+            WRITE POST /batchput {<"$key":"$value">}
+            WRITE PUT /put?key=$key $value
+            WRITE PUT /v1/key?key=$key&ttl=1d $value
+            WRITE DELETE /delete?key=$key
+            WRITE DELETE /v1/key?key=$key
+            WRITE DELETE /v1/keys?prefix=$prefix&all=true
+            """;
+
+    private Requests() {}
+
+    /** Returns all rows. Fails if an entry of the server's tables has none. */
+    static List<Row> all() {
+        List<Row> rows = new ArrayList<>();
+        HTTP.lines().map(line -> line.split(" ", 4)).forEach(parts -> {
+            for (String method : parts[1].equals("GET") ? List.of("GET", "HEAD") : List.of(parts[1])) {
+                rows.add(new Row(Need.valueOf(parts[0]), method + " " + parts[2], parts.length > 3 ? parts[3] : ""));
+            }
+        });
+        REDIS.lines()
+                .map(line -> line.split(" ", 2))
+                .forEach(parts -> rows.add(new Row(Need.valueOf(parts[0]), parts[1], null)));
+        assertThat(withoutRow(rows))
+                .as("routes and commands that need a row in Requests")
+                .isEmpty();
+        return rows;
+    }
+
+    /** Returns the entries of the server's tables for which there is no row. */
+    static List<String> withoutRow(List<Row> rows) {
+        return Stream.concat(RouteTable.entries().stream(), RedisTable.entries().stream())
+                .filter(entry -> rows.stream().noneMatch(row -> row.isFor(entry)))
+                .toList();
+    }
+}

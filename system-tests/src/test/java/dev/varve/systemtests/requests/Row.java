@@ -1,0 +1,107 @@
+package dev.varve.systemtests.requests;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request with placeholders, which an {@link Input} fills.
+ *
+ * @param line the words of a Redis command, or method and target of an HTTP request
+ * @param body null for a Redis command
+ */
+record Row(Need need, String line, @Nullable String body) {
+
+    /** A script that Varve knows; {@code $script} and {@code $sha} stand for it. */
+    static final String SCRIPT =
+            "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
+
+    static final String SCRIPT_SHA = "b998f9dfb154cdbea8cda65ad5177aadf0e945a2";
+
+    private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
+
+    /** The right that a request needs. {@code READ} and {@code WRITE} are about the keys that it names. */
+    enum Need {
+        NOTHING,
+        LOGIN,
+        READ,
+        WRITE,
+        ALL_KEYS,
+        MONITOR,
+        ADMIN
+    }
+
+    boolean isRedis() {
+        return body == null;
+    }
+
+    boolean has(String placeholder) {
+        return line.contains(placeholder) || (body != null && body.contains(placeholder));
+    }
+
+    /** Returns whether this is a row for an entry of the server's tables. */
+    boolean isFor(String entry) {
+        return isRedis()
+                ? (line + " ").startsWith(entry + " ")
+                : line.split("\\?", -1)[0].replace("$text", "{id}").equals(entry);
+    }
+
+    /** Returns whether the command cannot be queued in a transaction. */
+    boolean endsTransaction() {
+        return List.of("multi", "exec", "discard", "watch", "quit", "reset").stream()
+                .anyMatch(this::isFor);
+    }
+
+    /**
+     * Returns the bytes of the request, in pieces.
+     *
+     * @param secret for HTTP; null for none
+     */
+    List<byte[]> bytes(Input input, @Nullable String secret) {
+        if (body == null) {
+            return Wire.command(words(input));
+        }
+        Matcher group = GROUP.matcher(body);
+        String content;
+        if (group.matches()) {
+            StringJoiner all = new StringJoiner(",", input.fill(group.group(1), 0), input.fill(group.group(3), 0));
+            for (int i = 0; i < input.repeats(); i++) {
+                all.add(input.fill(group.group(2), i));
+            }
+            content = all.toString();
+        } else {
+            content = input.fill(body, 0);
+        }
+        String head = input.fill(line, 0) + " HTTP/1.1\r\nHost: localhost\r\n"
+                + (secret == null ? "" : "Authorization: Bearer " + secret + "\r\n") + "Content-Length: "
+                + content.length() + "\r\n\r\n";
+        return List.of(head.getBytes(ISO_8859_1), content.getBytes(ISO_8859_1));
+    }
+
+    private List<String> words(Input input) {
+        Matcher group = GROUP.matcher(line);
+        List<String> words = new ArrayList<>();
+        add(words, group.matches() ? group.group(1) : line, input, 0);
+        for (int i = 0; group.matches() && i < input.repeats(); i++) {
+            add(words, group.group(2), input, i);
+        }
+        return words;
+    }
+
+    private static void add(List<String> words, String templates, Input input, int repetition) {
+        for (String word : templates.strip().split(" ", -1)) {
+            words.add(
+                    word.equals("$script") ? SCRIPT : word.equals("$sha") ? SCRIPT_SHA : input.fill(word, repetition));
+        }
+    }
+
+    @Override
+    public String toString() {
+        return body == null || body.isEmpty() ? line : line + " " + body;
+    }
+}

@@ -1,0 +1,344 @@
+package dev.varve.systemtests.requests;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.client.VarveClient;
+import dev.varve.systemtests.ClusterProcesses;
+import dev.varve.systemtests.ServerProcess;
+import dev.varve.systemtests.requests.Row.Need;
+import dev.varve.systemtests.requests.Wire.Answer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Every request with large input, against nodes with {@code --memory 256MiB}. Each gets its answer, or a refusal that
+ * names the limit. The nodes stay ready, another client writes all the time, and all memory comes back.
+ *
+ * <p>In the short form the rows take turns between the leader and a follower, and the sizes are just large enough to
+ * exceed the limits and the heap. {@code -Dvarve.sizes.full} sends each row to both, with the full sizes.
+ */
+@Tag("proof")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class SizesTest {
+
+    private static final boolean FULL = Boolean.getBoolean("varve.sizes.full");
+
+    private static final int KEY_BYTES_MAX = 4 << 10;
+    private static final int BATCH_BYTES_MAX = 8 << 20;
+    private static final int LARGE_VALUES = FULL ? 200 : 30;
+    private static final int EXCESS = FULL ? 10 : 2;
+
+    /** So many short keys fit into the memory for one Redis command. */
+    private static final int REDIS_ARGUMENTS_MAX = 90_000;
+
+    private static final int BATCH_MEMORY_BYTES_MAX = 32 << 20;
+
+    private static final String LARGE = "v".repeat(4 << 20);
+    private static final Input SHORT = Input.under("app/");
+    private static final Input LARGE_KEYS =
+            SHORT.withKeys(LARGE_VALUES, i -> "large/" + i).withPrefix("large/");
+
+    /** What an error about a size must name: the option, or the limit if there is no option. */
+    private static final Pattern NAMES_LIMIT = Pattern.compile(
+            "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds) \\d|\\d characters).*");
+
+    private static final Pattern ABOUT_SIZE =
+            Pattern.compile("(?s).*(bytes|limit|memory|too large|too long|too many).*");
+
+    private final List<Row> rows = Requests.all();
+    private final List<String> faults = new ArrayList<>();
+    private final AtomicLong otherWrites = new AtomicLong();
+    private volatile boolean stopping;
+    private volatile @Nullable RuntimeException otherFailure;
+    private Nodes nodes;
+    private List<String> targets;
+    private Thread other;
+    private int turn;
+
+    /** What is sent for a row, on a connection of its own. */
+    private interface Trial {
+        void run(Row row, Wire wire, String what) throws Exception;
+    }
+
+    @BeforeAll
+    void start(@TempDir Path directory) throws IOException {
+        nodes = new Nodes(directory);
+        targets = nodes.start();
+        other = Thread.ofPlatform().start(() -> {
+            try (VarveClient client = nodes.processes().node(targets.getLast()).client()) {
+                while (!stopping) {
+                    client.put("other".getBytes(UTF_8), new byte[100]);
+                    otherWrites.incrementAndGet();
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+                }
+            } catch (RuntimeException e) {
+                otherFailure = e;
+            }
+        });
+    }
+
+    @AfterAll
+    void stop() throws InterruptedException {
+        stopping = true;
+        other.join();
+        nodes.close();
+    }
+
+    @AfterEach
+    void nothingIsWrong() {
+        List<String> found = faults.stream().distinct().limit(30).toList();
+        faults.clear();
+        assertThat(found).isEmpty();
+        for (String name : ClusterProcesses.NAMES) {
+            ServerProcess node = nodes.processes().node(name);
+            node.awaitReady();
+            assertThat(node.log()).doesNotContain("OutOfMemory", "OutOfDirectMemory", "unexpected error");
+        }
+    }
+
+    private void forRows(Predicate<Row> wanted, Trial trial) throws Exception {
+        for (Row row : rows.stream().filter(wanted).toList()) {
+            for (String target : FULL ? targets : List.of(targets.get(turn++ % 2))) {
+                String what = (target.equals(targets.getFirst()) ? "leader: " : "follower: ") + row;
+                ServerProcess node = nodes.processes().node(target);
+                Wire wire = nodes.connect(target, row.isRedis(), null);
+                try (VarveClient client = node.client()) {
+                    if (row.isFor("evalsha")) {
+                        wire.call("SCRIPT", "LOAD", Row.SCRIPT);
+                    }
+                    trial.run(row, wire, what);
+                    if (row.isRedis() && !row.isFor("quit")) {
+                        assertThat(wire.call("RESET").text()).as(what).startsWith("+RESET");
+                    } else {
+                        wire.close();
+                    }
+                    long before = otherWrites.get();
+                    node.await(
+                            "another client's write after " + what,
+                            () -> otherWrites.get() > before || otherFailure != null);
+                    assertThat(otherFailure).as(() -> what + "\n" + logs()).isNull();
+                    // The other client has a small write in progress.
+                    node.await(
+                            "free memory after " + what,
+                            () -> node.metric(client, "varve_request_memory_bytes") < 1000
+                                    && node.metric(client, "varve_commands_in_flight_bytes") < 1000);
+                } catch (IOException e) {
+                    throw new AssertionError(what + " " + faults + "\n" + logs(), e);
+                } finally {
+                    wire.close();
+                }
+            }
+        }
+    }
+
+    private String logs() {
+        return nodes.processes()
+                .logs()
+                .lines()
+                .filter(line -> line.matches("(----|Termin|.*(WARN|ERROR|leads)).*"))
+                .collect(Collectors.joining("\n"));
+    }
+
+    /** Sends requests while it reads, since a refusal may come before all is sent. Returns the last answer. */
+    private Answer exchange(Wire wire, Row row, List<List<byte[]>> requests, String what) throws Exception {
+        Thread sender = Thread.ofPlatform().start(() -> {
+            try {
+                wire.send(requests.stream().flatMap(List::stream).toList());
+            } catch (IOException e) {
+                // The answers show what has happened.
+            }
+        });
+        Answer answer;
+        int left = requests.size();
+        do {
+            answer = wire.answer(row);
+            judge(what, row, answer);
+        } while (--left > 0 && !answer.text().contains("Connection: close"));
+        if (!row.isRedis() && answer.text().contains("Connection: close")) {
+            wire.close();
+        }
+        sender.join();
+        return answer;
+    }
+
+    private Answer exchange(Wire wire, Row row, Input input, String what) throws Exception {
+        return exchange(wire, row, List.of(row.bytes(input, null)), what);
+    }
+
+    private void judge(String what, Row row, Answer answer) {
+        String words = answer.status() == 0 ? answer.text() : answer.body();
+        if (!answer.isError()
+                || row.line().startsWith("HEAD ")
+                || words.startsWith("-UNKNOWN")
+                || words.contains("key-not-found")) {
+            return; // On a busy machine a large write takes longer than Redis clients wait.
+        }
+        boolean failed = answer.status() >= 500 || words.startsWith("-LOADING");
+        if (failed
+                || words.length() > 2000
+                || (ABOUT_SIZE.matcher(words).matches()
+                        && !NAMES_LIMIT.matcher(words).matches())) {
+            faults.add(what + " gets " + answer);
+        }
+    }
+
+    private static boolean namesKeys(Row row) {
+        return row.has("$key") || row.has("$prefix");
+    }
+
+    private static Input withKeyOf(int bytes) {
+        return SHORT.withKey("k".repeat(bytes)).withOther("o".repeat(bytes)).withPrefix("p".repeat(bytes - 1));
+    }
+
+    @Test
+    void theLongestKeysAndLongerOnes() throws Exception {
+        forRows(SizesTest::namesKeys, (row, wire, what) -> {
+            Answer longest = exchange(wire, row, withKeyOf(KEY_BYTES_MAX), what);
+            assertThat(longest.toString()).as(what).doesNotContain("limit");
+        });
+        forRows(
+                row -> row.has("<") && !row.isRedis(),
+                (row, wire, what) -> exchange(wire, row, SHORT.withKey("k".repeat(15 << 20)), what));
+        for (int bytes : List.of(10 * KEY_BYTES_MAX, 70_000)) {
+            forRows(SizesTest::namesKeys, (row, wire, what) -> exchange(wire, row, withKeyOf(bytes), what));
+        }
+    }
+
+    @Test
+    void theLargestValuesAndLargerOnes() throws Exception {
+        Input largest = SHORT.withBytes("1".repeat(BATCH_BYTES_MAX - 100));
+        Input larger = SHORT.withBytes("1".repeat(EXCESS * BATCH_BYTES_MAX));
+        forRows(row -> row.has("$value") || row.has("$text"), (row, wire, what) -> exchange(wire, row, largest, what));
+        forRows(row -> true, (row, wire, what) -> {
+            boolean takesBytes = row.has("$value") || row.has("$text");
+            Row padded = takesBytes
+                    ? row
+                    : row.isRedis()
+                            ? new Row(row.need(), row.line().replaceAll("[<>]", "") + " $value", null)
+                            : new Row(row.need(), row.line(), "$value");
+            assertThat(exchange(wire, padded, larger, what).isError()).as(what).isTrue();
+        });
+    }
+
+    @Test
+    void theMostKeysAndMoreAndOneKeyManyTimes() throws Exception {
+        Predicate<Row> repeats = row -> row.has("<");
+        forRows(repeats, (row, wire, what) -> exchange(wire, row, distinct(most(row)), what));
+        forRows(repeats, (row, wire, what) -> exchange(wire, row, distinct(EXCESS * most(row)), what));
+        forRows(repeats, (row, wire, what) -> {
+            plant(SHORT, 1);
+            exchange(wire, row, SHORT.withKeys(100_000, SHORT.key()), what);
+        });
+        forRows(row -> row.isRedis() && !row.endsTransaction(), (row, wire, what) -> {
+            plant(SHORT, row.has("$key") ? 1 : 0);
+            inTransaction(wire, row, Collections.nCopies(FULL ? 100_000 : 2_000, row.bytes(SHORT, null)), what);
+        });
+    }
+
+    private static int most(Row row) {
+        if (row.isRedis()) {
+            return REDIS_ARGUMENTS_MAX / (row.has("$value") ? 2 : 1);
+        }
+        boolean computed = row.has("\"if\"") || row.has("increment") || row.has("ttl");
+        return row.has("deleteRange") ? 8192 : BATCH_MEMORY_BYTES_MAX / (computed ? 600 : 200) - 10;
+    }
+
+    private static Input distinct(int keys) {
+        return SHORT.withKeys(keys, i -> "m" + Integer.toString(1_679_616 + i, 36));
+    }
+
+    /** The transaction ends with a key that is too long. So all its commands run, and nothing changes. */
+    private void inTransaction(Wire wire, Row row, List<List<byte[]>> commands, String what) throws Exception {
+        List<List<byte[]>> all = new ArrayList<>(List.of(Wire.command(List.of("MULTI"))));
+        all.addAll(commands);
+        if (row.need() == Need.WRITE || row.need() == Need.ALL_KEYS) {
+            all.add(Wire.command(List.of("SET", "k".repeat(KEY_BYTES_MAX + 1), "v")));
+        }
+        all.add(Wire.command(List.of("EXEC")));
+        exchange(wire, row, all, what + " in a transaction");
+    }
+
+    /** Gives the first keys of an input a large value, unless they have one. */
+    private void plant(Input input, int keys) throws IOException {
+        try (Wire wire = nodes.connect(targets.getFirst(), false, null)) {
+            for (int i = 0; i < keys; i++) {
+                String target = "/v1/key?key=" + input.key().apply(i);
+                if (!wire.http("HEAD " + target, "", null).text().matches("(?s).*Content-Length: 4\\d{6}\r.*")) {
+                    Row put = new Row(Need.WRITE, "PUT " + target, "$value");
+                    assertThat(wire.call(put, input.withBytes(LARGE), null).status())
+                            .isEqualTo(204);
+                }
+            }
+        }
+    }
+
+    /** One request for each of the first keys. */
+    private static List<List<byte[]>> forEachKey(Row row, Input input, int keys) {
+        return IntStream.range(0, keys)
+                .mapToObj(i -> row.bytes(input.withKey(input.key().apply(i)), null))
+                .toList();
+    }
+
+    @Test
+    void manyLargeValues() throws Exception {
+        plant(LARGE_KEYS, LARGE_VALUES);
+        // Requests that change nothing take all values at once, in a pipeline, and in a transaction.
+        forRows(row -> row.need() != Need.WRITE && row.need() != Need.ALL_KEYS, (row, wire, what) -> {
+            exchange(
+                    wire,
+                    row,
+                    row.has("$key") && !row.has("<")
+                            ? forEachKey(row, LARGE_KEYS, LARGE_VALUES)
+                            : List.of(row.bytes(LARGE_KEYS, null)),
+                    what);
+        });
+        forRows(
+                row -> row.isRedis() && row.has("$key") && !row.endsTransaction(),
+                (row, wire, what) -> inTransaction(wire, row, forEachKey(row, LARGE_KEYS, LARGE_VALUES), what));
+        forRows(
+                row -> row.has("\"if\"") || row.has("\"increment\"") || row.isFor("msetnx"),
+                (row, wire, what) -> exchange(wire, row, LARGE_KEYS, what));
+        // Each write that replaces a value needs a new one, so these get fewer.
+        int few = FULL ? 12 : 2;
+        forRows(row -> row.need() == Need.WRITE && row.has("$key"), (row, wire, what) -> {
+            plant(LARGE_KEYS, few);
+            exchange(wire, row, forEachKey(row, LARGE_KEYS, few), what);
+        });
+        plant(LARGE_KEYS, LARGE_VALUES);
+        try (Wire wire = nodes.connect(targets.getLast(), true, null)) {
+            Row expire = new Row(Need.WRITE, "expire $key 1000", null);
+            exchange(wire, expire, forEachKey(expire, LARGE_KEYS, LARGE_VALUES), "a pipeline that rewrites all values");
+            assertThat(wire.call(new Row(Need.READ, "exists <$key>", null), LARGE_KEYS, null)
+                            .text())
+                    .isEqualTo(":" + LARGE_VALUES + "\r\n");
+            assertThat(wire.call(
+                                    new Row(Need.READ, "mget <$key>", null),
+                                    LARGE_KEYS.withKeys(4, LARGE_KEYS.key()),
+                                    null)
+                            .bytes())
+                    .isEqualTo(4L * LARGE.length());
+            assertThat(wire.call(new Row(Need.WRITE, "del <$key>", null), LARGE_KEYS, null)
+                            .text())
+                    .containsAnyOf(":" + LARGE_VALUES + "\r\n", "-UNKNOWN");
+        }
+    }
+}
