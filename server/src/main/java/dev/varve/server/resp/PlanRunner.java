@@ -58,7 +58,7 @@ final class PlanRunner {
 
     /** @param watched revisions that keys must still have; otherwise the reply is nil */
     void run(Request request, Plan plan, Map<byte[], Long> watched) {
-        if (values.blocks(plan) && !(plan.onlyReads() && watched.isEmpty())) {
+        if (values.blocks(plan, watched) && !(plan.onlyReads() && watched.isEmpty())) {
             connection.reader().whenFirst(() -> runInTurn(request, plan, watched));
             return;
         }
@@ -97,18 +97,20 @@ final class PlanRunner {
             connection.enqueue(reply);
             connection.server().keys().write(caller, plain, terms(request), reply);
         } else {
-            TransactionReply reply = new TransactionReply(connection, request, plan, watched);
-            int valueBytesMax = plan.returnsValues() ? values.add(plan) : Integer.MAX_VALUE;
+            TransactionReply reply = new TransactionReply(connection, caller, request, plan, watched);
+            int valueBytesMax = plan.returnsValues() ? values.add(reply) : Integer.MAX_VALUE;
             connection.enqueue(reply);
             reply.submit(valueBytesMax);
         }
     }
 
     private void share(Request request, Plan plan, Operation.Set set) {
-        connection.login().caller().require(Permission.WRITE, set.key()); // The other keys do not depend on this right.
+        Caller caller = connection.login().caller();
+        caller.require(Permission.WRITE, set.key()); // The other keys do not depend on this right.
         SharedWrite write = shared;
-        if (write == null) {
-            write = new SharedWrite(terms(request));
+        if (write == null || !write.caller().equals(caller)) {
+            submitShared();
+            write = new SharedWrite(caller, terms(request));
             shared = write;
         }
         PlainReply reply = new PlainReply(connection, request, plan);
@@ -125,7 +127,7 @@ final class PlanRunner {
         shared = null;
         if (write != null) {
             try {
-                connection.server().keys().write(connection.login().caller(), write.write(), write.terms(), write);
+                connection.server().keys().write(write.caller(), write.write(), write.terms(), write);
             } catch (ServiceException e) { // Such as a secret that has just expired.
                 write.failed(e);
             }

@@ -316,7 +316,7 @@ final class RespConnection extends Connection {
                     problem.code());
         }
         if (reply instanceof TransactionReply write && write.plan().returnsValues()) {
-            plans.values().remove(write.plan());
+            plans.values().remove(write);
         }
         if (reply.request().silent()) {
             return;

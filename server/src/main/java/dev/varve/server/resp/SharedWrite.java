@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Operation;
+import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.Write;
@@ -17,10 +18,12 @@ final class SharedWrite implements WriteOutcome {
 
     private final Write write = new Write();
     private final List<PlanRunner.PlainReply> replies = new ArrayList<>();
+    private final Caller caller;
     private final WriteTerms terms;
 
     /** @param terms those of the first command */
-    SharedWrite(WriteTerms terms) {
+    SharedWrite(Caller caller, WriteTerms terms) {
+        this.caller = caller;
         this.terms = terms;
     }
 
@@ -40,6 +43,11 @@ final class SharedWrite implements WriteOutcome {
 
     boolean isFull() {
         return replies.size() == ENTRIES_MAX;
+    }
+
+    /** The user who sent the commands. The connection may have another one by now. */
+    Caller caller() {
+        return caller;
     }
 
     Write write() {

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.Transaction;
+import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.TransactionOutcome;
 import java.util.List;
@@ -13,6 +14,10 @@ import org.jspecify.annotations.Nullable;
 final class TransactionReply extends RespConnection.Reply implements TransactionOutcome {
 
     private final RespConnection connection;
+
+    /** The user who sent the command. The connection may have another one when the write is submitted again. */
+    private final Caller caller;
+
     private final Plan plan;
     private final Map<byte[], Long> watched;
     private final Times times;
@@ -20,9 +25,10 @@ final class TransactionReply extends RespConnection.Reply implements Transaction
     /** Null if a watched key has changed. */
     private @Nullable List<Result> results;
 
-    TransactionReply(RespConnection connection, Request request, Plan plan, Map<byte[], Long> watched) {
+    TransactionReply(RespConnection connection, Caller caller, Request request, Plan plan, Map<byte[], Long> watched) {
         super(connection, request, connection.reader().takeLease());
         this.connection = connection;
+        this.caller = caller;
         this.plan = plan;
         this.watched = watched;
         this.times = connection.server().now();
@@ -32,6 +38,10 @@ final class TransactionReply extends RespConnection.Reply implements Transaction
         return plan;
     }
 
+    Map<byte[], Long> watched() {
+        return watched;
+    }
+
     /** Submits the write. If the values in its reply are larger, it goes to {@link ValueReplies#postpone}. */
     void submit(int valueBytesMax) {
         try {
@@ -39,7 +49,7 @@ final class TransactionReply extends RespConnection.Reply implements Transaction
                     .server()
                     .keys()
                     .transact(
-                            connection.login().caller(),
+                            caller,
                             new Transaction(plan.operations(), valueBytesMax),
                             watched,
                             PlanRunner.terms(request()),

@@ -6,8 +6,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * The unanswered writes of a connection whose replies have stored values, such as {@code GETDEL}. The memory for such a
@@ -15,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>So a write is first submitted with a small limit. If its values are larger, the leader changes nothing and reports
  * their size. The write is submitted again when its reply is the next one and has its memory. Later writes of the same
- * keys wait, which keeps their order. Used only on the connection's event loop.
+ * keys wait, which keeps their order. Watched keys count too. Used only on the connection's event loop.
  */
 final class ValueReplies {
 
@@ -41,36 +43,34 @@ final class ValueReplies {
     }
 
     /** Returns whether a write has to wait until these are answered. */
-    boolean blocks(Plan plan) {
-        if (keys.isEmpty()) {
-            return false;
-        }
-        for (Operation operation : plan.operations()) {
-            if (allKeys
-                    || operation instanceof Operation.DeleteAll
-                    || operation.keys().stream().map(ByteBuffer::wrap).anyMatch(keys::contains)) {
-                return true;
-            }
-        }
-        return false;
+    boolean blocks(Plan plan, Map<byte[], Long> watched) {
+        return !keys.isEmpty()
+                && !plan.operations().isEmpty()
+                && (allKeys || deletesAll(plan) || keysOf(plan, watched).anyMatch(keys::contains));
     }
 
     /** Adds a write whose reply is not queued yet. Returns the limit with which it is submitted. */
-    int add(Plan plan) {
-        for (Operation operation : plan.operations()) {
-            allKeys |= operation instanceof Operation.DeleteAll;
-            operation.keys().forEach(key -> keys.add(ByteBuffer.wrap(key)));
-        }
+    int add(TransactionReply write) {
+        allKeys |= deletesAll(write.plan());
+        keysOf(write.plan(), write.watched()).forEach(keys::add);
         return connection.allAnswered() ? PendingRead.SMALL_BYTES_MAX : PIPELINED_BYTES_MAX;
     }
 
     /** Removes a write whose reply is being sent. */
-    void remove(Plan plan) {
-        for (Operation operation : plan.operations()) {
-            allKeys &= !(operation instanceof Operation.DeleteAll);
-            operation.keys().forEach(key -> keys.remove(ByteBuffer.wrap(key)));
-        }
+    void remove(TransactionReply write) {
+        allKeys &= !deletesAll(write.plan());
+        keysOf(write.plan(), write.watched()).forEach(keys::remove);
         connection.backlog().arrived();
+    }
+
+    private static boolean deletesAll(Plan plan) {
+        return plan.operations().stream().anyMatch(Operation.DeleteAll.class::isInstance);
+    }
+
+    private static Stream<ByteBuffer> keysOf(Plan plan, Map<byte[], Long> watched) {
+        return Stream.concat(
+                        plan.operations().stream().flatMap(each -> each.keys().stream()), watched.keySet().stream())
+                .map(ByteBuffer::wrap);
     }
 
     /** Takes a write that was not made, because its reply needs so much memory. */

@@ -246,6 +246,22 @@ class RespGuardsTest {
     }
 
     @Test
+    void aWriteThatReturnsALargeValueKeepsItsOrderWithWatchedKeys() throws Exception {
+        String large = "x".repeat(100_000);
+        other.call("MSET", "a", large, "b", large);
+
+        other.call("WATCH", "a");
+        other.sendAll(List.of(List.of("GETDEL", "a"), List.of("MULTI"), List.of("SET", "c", "1"), List.of("EXEC")));
+        assertThat(other.reply()).isEqualTo("$100000 " + large);
+        assertThat(List.of(other.reply(), other.reply(), other.reply())).containsExactly("+OK", "+QUEUED", "*-1");
+
+        other.call("WATCH", "a");
+        other.sendAll(List.of(List.of("MULTI"), List.of("GETDEL", "b"), List.of("EXEC"), List.of("SET", "a", "1")));
+        assertThat(List.of(other.reply(), other.reply(), other.reply(), other.reply()))
+                .containsExactly("+OK", "+QUEUED", "*1 $100000 " + large, "+OK");
+    }
+
+    @Test
     void aTransactionBeyondTheLimitIsDiscarded() throws Exception {
         String value = "x".repeat(1 << 20);
         other.call("MULTI");

@@ -98,6 +98,24 @@ class RespUsersTest {
         return client;
     }
 
+    @Test
+    void aPipelinedWriteHasTheRightsOfTheUserWhoSentIt() throws Exception {
+        String nobody = add(admin, "nobody-else", "");
+        String large = "x".repeat(100_000);
+        try (RedisSocket client = connect(admin)) {
+            client.sendAll(List.of(List.of("SET", "sent", "1"), List.of("AUTH", nobody), List.of("SET", "sent", "2")));
+            assertThat(client.reply()).isEqualTo("+OK");
+            assertThat(client.reply()).isEqualTo("+OK");
+            assertThat(client.reply()).startsWith("-NOPERM");
+        }
+        try (RedisSocket client = connect(admin)) {
+            assertThat(client.call("GETSET", "sent", large)).isEqualTo("$1 1");
+            client.sendAll(List.of(List.of("GETDEL", "sent"), List.of("RESET")));
+            assertThat(client.reply()).isEqualTo("$100000 " + large);
+            assertThat(client.reply()).isEqualTo("+RESET");
+        }
+    }
+
     /** What a command needs, and a line that needs it. */
     private record Needed(Need need, String line) {}
 
