@@ -160,6 +160,17 @@ public abstract class Intake {
         waiter = budget.await(wanted, () -> connection.later(() -> granted(wait, wanted, whenGranted)));
     }
 
+    /**
+     * Lets the current request pass the queue for memory, and exceed the budget as a growing request may. This is for a
+     * connection that holds memory which only its own progress frees.
+     */
+    protected final void hurry() {
+        MemoryBudget.Waiter waiting = waiter;
+        if (waiting != null) {
+            memory.of(waiting.bytes()).hurry(waiting);
+        }
+    }
+
     private void granted(long wait, long bytes, Runnable whenGranted) {
         if (state != State.MEMORY || waits != wait) {
             memory.release(bytes);

@@ -91,6 +91,19 @@ public final class MemoryBudget {
         serveLine();
     }
 
+    /** Serves a request out of turn, within the bound of {@link #tryGrow}. Does nothing if it has left the queue. */
+    void hurry(Waiter waiter) {
+        synchronized (line) {
+            if (!line.contains(waiter) || !tryGrow(waiter.bytes)) {
+                return;
+            }
+            line.remove(waiter);
+            waiting.decrementAndGet();
+        }
+        waiter.granted.run();
+        serveLine();
+    }
+
     /** Releases reserved bytes. */
     public void release(long bytes) {
         long left = usedBytes.addAndGet(-bytes);

@@ -49,6 +49,11 @@ final class Backlog {
         return !input.isEmpty();
     }
 
+    /** Returns whether the input takes memory of the budget. */
+    boolean holdsInput() {
+        return inputBytes > FREE_BYTES;
+    }
+
     void add(ByteBuf bytes) {
         input.add(bytes);
         inputBytes += bytes.capacity();

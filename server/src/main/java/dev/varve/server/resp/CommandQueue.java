@@ -69,6 +69,11 @@ final class CommandQueue {
         return open;
     }
 
+    /** Returns whether the commands and keys take memory of the budget. */
+    boolean holdsMemory() {
+        return share.heldBytes() > 0;
+    }
+
     void begin() {
         open = true;
     }

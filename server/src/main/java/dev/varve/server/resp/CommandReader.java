@@ -89,7 +89,7 @@ final class CommandReader extends Intake {
                             + " bytes, less while other clients need memory (--memory). This command and all later ones were not run. Send shorter pipelines, or read the replies while you send",
                     ""));
             advance();
-        } else if (backlog.hasInput() || !connection.channel().isWritable()) {
+        } else if (backlog.hasInput() || !connection.channel().isWritable() || blocksOwnMemory()) {
             advance(); // Memory may have become free.
         }
     }
@@ -143,7 +143,17 @@ final class CommandReader extends Intake {
         }
         connection.plans().values().proceed(false);
         backlog.trim();
+        if (blocksOwnMemory()) {
+            hurry();
+        }
         connection.setReading(readsSocket());
+    }
+
+    /** Returns whether the current command waits for memory, while later commands or a transaction hold some. */
+    private boolean blocksOwnMemory() {
+        return state() == State.MEMORY
+                && connection.channel().isWritable() // A client that does not read gets no more.
+                && (backlog.holdsInput() || connection.queue().holdsMemory());
     }
 
     private boolean readsSocket() {

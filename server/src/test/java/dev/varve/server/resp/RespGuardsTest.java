@@ -23,9 +23,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -259,6 +261,49 @@ class RespGuardsTest {
         other.sendAll(List.of(List.of("MULTI"), List.of("GETDEL", "b"), List.of("EXEC"), List.of("SET", "a", "1")));
         assertThat(List.of(other.reply(), other.reply(), other.reply(), other.reply()))
                 .containsExactly("+OK", "+QUEUED", "*1 $100000 " + large, "+OK");
+    }
+
+    @Test
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aPipelineDoesNotWaitForTheMemoryOfItsOwnLaterCommands() throws Exception {
+        other.call("SET", "large", "x".repeat(8_000_000));
+        List<List<String>> pipeline = new ArrayList<>();
+        pipeline.add(List.of("MGET", "large", "large"));
+        pipeline.add(List.of("MGET", "large", "large", "large", "large", "large"));
+        pipeline.addAll(Collections.nCopies(2000, List.of("ECHO", "e".repeat(8000))));
+        try (ExecutorService sender = Executors.newVirtualThreadPerTaskExecutor();
+                RedisSocket client = connect()) {
+            CountDownLatch sent = new CountDownLatch(1);
+            var _ = sender.submit(() -> {
+                client.sendAll(pipeline);
+                sent.countDown();
+                return null;
+            });
+            var _ = sent.await(1, TimeUnit.SECONDS); // Small socket buffers take the end only when the client reads.
+
+            assertThat(client.read().elements()).hasSize(2);
+            assertThat(client.read().text()).isEqualTo("*5");
+            for (int i = 0; i < 2000; i++) {
+                assertThat(client.reply()).hasSize(8006);
+            }
+        }
+    }
+
+    @Test
+    void growingTransactionsDoNotWaitForTheMemoryOfEachOther() throws Exception {
+        String value = "x".repeat(3_900_000);
+        List<RedisSocket> clients = new ArrayList<>();
+        for (int i = 0; i < 12; i++) { // Leaves too little for one more value.
+            clients.add(connect());
+            clients.getLast().call("MULTI");
+            assertThat(clients.getLast().call("SET", "first", value)).isEqualTo("+QUEUED");
+        }
+        for (RedisSocket client : clients) {
+            try (client) {
+                assertThat(client.call("SET", "second", value)).isEqualTo("+QUEUED");
+                assertThat(client.call("EXEC")).isEqualTo("*2 +OK +OK");
+            }
+        }
     }
 
     @Test
