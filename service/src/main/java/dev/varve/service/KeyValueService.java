@@ -174,7 +174,11 @@ public final class KeyValueService {
     public void states(Caller caller, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
         try {
             Store store = served.store();
-            whenCurrent(store, terms, reader, lag -> new StatesRead(caller, store, pool, reads, terms, reader).begin());
+            whenCurrent(
+                    store,
+                    terms,
+                    reader,
+                    lag -> new StatesRead(caller, served, store, pool, reads, terms, reader).begin());
         } catch (StoreException e) { // Such as a store that another one replaces.
             reader.failed(ServiceException.of(e));
         } catch (ServiceException e) {
@@ -252,10 +256,7 @@ public final class KeyValueService {
             whenCurrent(store, terms, reader, lag -> {
                 User user = caller.current().user();
                 ReadableKeys keys = new ReadableKeys(served, store, user, prefix, after);
-                pool.run(
-                        reader,
-                        new KeysRead(
-                                keys, terms, reader, store.state().environment().ticker()::nanos));
+                pool.run(reader, new KeysRead(keys, terms, reader, served::nanos));
             });
         } catch (StoreException e) { // Such as a store that another one replaces.
             reader.failed(ServiceException.of(e));

@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import dev.varve.commands.operations.Operation;
+import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -25,6 +26,7 @@ final class StatesRead {
 
     private static final byte[] NOT_READ = {};
 
+    private final ServedStore served;
     private final Store store;
     private final ReadPool pool;
     private final List<Operation.Get> reads;
@@ -37,11 +39,13 @@ final class StatesRead {
 
     StatesRead(
             Caller caller,
+            ServedStore served,
             Store store,
             ReadPool pool,
             List<Operation.Get> reads,
             ReadTerms terms,
             StatesReader reader) {
+        this.served = served;
         this.store = store;
         this.pool = pool;
         this.reads = reads;
@@ -169,6 +173,6 @@ final class StatesRead {
     }
 
     private void requireTime() {
-        terms.requireTime(store.state().environment().ticker().nanos());
+        terms.requireTime(served.nanos());
     }
 }

@@ -83,6 +83,11 @@ public interface ServedStore extends AutoCloseable {
         return store().state().log().clock().micros();
     }
 
+    /** Returns the time on the ticker, by which deadlines are measured. */
+    default long nanos() {
+        return store().state().environment().ticker().nanos();
+    }
+
     /** Returns the cluster time of the last write in the last checkpoint, in microseconds since 1970. */
     default long checkpointMicros() {
         return store().state().lastCheckpoint().timeMicros();
