@@ -332,10 +332,15 @@ class RespGuardsTest {
             assertThat(idle.getLast().call("SET", "idle", value)).isEqualTo("+QUEUED");
         }
         assertThat(other.call("SET", "large", value)).isEqualTo("+OK");
-        assertThat(idle.getFirst().call("EXEC")).startsWith("-EXECABORT ").contains("--memory");
+        List<String> replies = new ArrayList<>();
         for (RedisSocket client : idle) {
-            client.close();
+            try (client) {
+                replies.add(client.call("EXEC"));
+            }
         }
+        assertThat(replies)
+                .as("any of them may give way")
+                .anySatisfy(reply -> assertThat(reply).startsWith("-EXECABORT ").contains("--memory"));
     }
 
     @Test
