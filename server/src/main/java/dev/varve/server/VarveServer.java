@@ -162,9 +162,8 @@ public final class VarveServer implements AutoCloseable {
     private static void everySecond(HttpListener http, ServedStore served, LevelLog levels) {
         try {
             served.users().known().uses().sweep();
-            Store store = served.store();
-            if (store.revision() > 0) { // A new store gets its level with its first write.
-                levels.look(store.state().clusterLevel());
+            if (served.store().revision() > 0) { // A new store gets its level with its first write.
+                levels.look(served.level());
             }
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);

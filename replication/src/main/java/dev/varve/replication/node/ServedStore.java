@@ -65,6 +65,11 @@ public interface ServedStore extends AutoCloseable {
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback);
 
+    /** Returns the level of the data, as far as this node has applied its log. */
+    default int level() {
+        return store().state().clusterLevel();
+    }
+
     /**
      * Ensures that the cluster may write the formats of a level. Call it before submitting a command that needs them.
      * Never blocks.
