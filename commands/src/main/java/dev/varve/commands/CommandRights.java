@@ -10,8 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks whether a user may send a command. Every key that the command names needs the right to write, those of its
- * conditions too, because the answer reveals something about them. Keys that a transaction only reads need the right to
- * read.
+ * conditions too. Keys that a transaction only reads or watches need the right to read, as in Redis.
  */
 public final class CommandRights {
 
@@ -28,9 +27,10 @@ public final class CommandRights {
         if (user == null) {
             return unauthenticated();
         }
+        Right.Kind ofCondition = command.transaction() == null ? Right.Kind.WRITE : Right.Kind.READ;
         for (Condition condition : command.conditions()) {
-            if (!user.may(Right.Kind.WRITE, condition.key())) {
-                return refusal(user, Right.Kind.WRITE, condition.key());
+            if (!user.may(ofCondition, condition.key())) {
+                return refusal(user, ofCondition, condition.key());
             }
         }
         for (Mutation mutation : command.effects().mutations()) {

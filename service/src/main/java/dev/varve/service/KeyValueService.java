@@ -60,7 +60,7 @@ public final class KeyValueService {
 
     /**
      * Makes changes, on whatever node leads. Writes of one thread with a common key take effect in the order of the
-     * calls, as long as the leader stays. The caller needs the right to write each key, those of conditions too.
+     * calls, as long as the leader stays. The caller needs the rights of {@link CommandRights}.
      */
     public void write(Caller caller, Write write, WriteTerms terms, WriteOutcome outcome) {
         Command command;

@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
 /**
  * One connection. It sends the answers in the order of the requests, and closes only after the last answer is sent.
  *
- * <p>Writes are pipelined: up to {@value #PIPELINE_DEPTH} may be unanswered, and they take effect in order. A read
- * waits until all earlier writes of the connection are answered, so that it sees them.
+ * <p>Writes are pipelined: up to {@value #PIPELINE_DEPTH} may be unanswered, and those of one key take effect in order.
+ * A read waits until all earlier writes of the connection are answered, so that it sees them.
  *
  * <p>A subclass for each protocol encodes answers and can cancel its work. All methods run on the connection's event
  * loop, except {@link #later} and the executor that {@link #suspend} returns.

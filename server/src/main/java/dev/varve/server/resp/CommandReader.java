@@ -1,6 +1,5 @@
 package dev.varve.server.resp;
 
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.TimedRequest;
@@ -36,6 +35,9 @@ final class CommandReader extends Intake {
     private @Nullable Problem refusal;
 
     private long refusedNanos;
+
+    /** Null unless a pipeline was too long. */
+    private @Nullable PipelineRefusal overflow;
 
     CommandReader(RespConnection connection, Backlog backlog) {
         super(connection);
@@ -80,18 +82,29 @@ final class CommandReader extends Intake {
                         || connection.loop().network().draining())) {
             refusal = null;
             connection.closeWhenSent();
+        } else if (overflow != null) {
+            if (overflow.isOver(now) && !hasInput()) {
+                connection.closeWhenSent();
+            }
         } else if ((state() == State.HEAD || state() == State.MEMORY) && backlog.isStuck(now)) {
-            complete = false;
-            refuse(new Problem(
-                    ErrorCode.TOO_LARGE,
-                    "the pipeline is too long: its commands and unread replies may take "
-                            + connection.loop().network().memory().shareBytes()
-                            + " bytes, less while other clients need memory (--memory). This command and all later ones were not run. Send shorter pipelines, or read the replies while you send",
-                    ""));
-            advance();
+            refusePipeline();
         } else if (backlog.hasInput() || !connection.channel().isWritable() || blocksOwnMemory()) {
             advance(); // Memory may have become free.
         }
+    }
+
+    private void refusePipeline() {
+        overflow = new PipelineRefusal(connection);
+        if (state() == State.MEMORY) {
+            if (!decoder.hasBegun()) { // The command has been read completely.
+                overflow.add();
+            }
+            connection.abandonAnswer();
+            abandon();
+            next();
+        }
+        connection.queue().end();
+        advance();
     }
 
     @Override
@@ -123,6 +136,9 @@ final class CommandReader extends Intake {
                 more = decodeNext(input);
                 dropEmptyInput();
             }
+            if (overflow != null && state() == State.HEAD) {
+                overflow.answer();
+            }
         } finally {
             decoding = false;
             connection.plans().submitShared(); // Also after a failure, since their replies hold memory.
@@ -131,7 +147,7 @@ final class CommandReader extends Intake {
             releaseInput();
             backlog.dropInput();
         }
-        if (connection.inputEnded() && !backlog.hasInput()) {
+        if (connection.inputEnded() && !backlog.hasInput() && (overflow == null || overflow.isAnswered())) {
             endWithInput();
         }
         if (state() == State.HEAD && !hasInput()) {
@@ -174,7 +190,7 @@ final class CommandReader extends Intake {
     }
 
     private boolean isWanted() {
-        return state() == State.BODY || (state() == State.HEAD && connection.canBegin());
+        return state() == State.BODY || (state() == State.HEAD && (overflow != null || connection.canBegin()));
     }
 
     private int heldBytes() {
@@ -187,12 +203,19 @@ final class CommandReader extends Intake {
         try {
             found = decoder.decode(bytes, connection.login().isStranger());
         } catch (ProtocolException e) {
+            overflow = null;
             abandon();
             connection.takeNoMore();
             connection.answerError("ERR Protocol error: " + e.getMessage());
             return true;
         }
-        if (found == CommandDecoder.State.MEMORY) {
+        if (overflow != null) {
+            if (found == CommandDecoder.State.MEMORY) {
+                decoder.drop();
+            } else if (found == CommandDecoder.State.COMMAND) {
+                overflow.add();
+            }
+        } else if (found == CommandDecoder.State.MEMORY) {
             allocate();
         } else if (found == CommandDecoder.State.COMMAND) {
             if (leaseBytes() == 0 && !decoder.isDropped()) {

@@ -170,18 +170,22 @@ class RespGuardsTest {
     @Test
     @Tag("proof")
     @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void aPipelineBeyondTheLimitEndsWithAnErrorAfterTheRepliesOfWhatHasRun() throws Exception {
+    void aPipelineBeyondTheLimitGetsAnErrorForEachCommandThatHasNotRun() throws Exception {
         String value = "v".repeat(30_000);
         try (RedisSocket client = connect()) {
             for (int i = 0; i < 3000; i++) {
                 client.sendAll(List.of(List.of("INCR", "run"), List.of("ECHO", value)));
             }
             int run = 0;
+            int replies = 1;
             String reply = client.reply();
-            for (; !reply.startsWith("-"); reply = client.reply()) {
+            for (; !reply.startsWith("-"); reply = client.reply(), replies++) {
                 run += reply.startsWith(":") ? 1 : 0;
             }
             assertThat(reply).contains("the pipeline is too long", "41943040 bytes", "--memory");
+            for (; replies < 6000; replies++) {
+                assertThat(client.reply()).isEqualTo(reply);
+            }
             assertThat(other.call("INCRBY", "run", "0")).isEqualTo(":" + run);
             assertThatThrownBy(client::reply).isInstanceOf(EOFException.class);
         }

@@ -399,4 +399,14 @@ class RespUsersTest {
             client.close();
         }
     }
+
+    @Test
+    void aKeyThatTheUserMayOnlyReadCanGuardATransaction() throws Exception {
+        try (RedisSocket client = connect(add(admin, "guarded", "{\"read\":\"guard/\"},{\"write\":\"guarded/\"}"))) {
+            assertThat(client.call("WATCH", "guard/a")).isEqualTo("+OK");
+            client.call("MULTI");
+            client.call("SET", "guarded/a", "1");
+            assertThat(client.call("EXEC")).isEqualTo("*1 +OK");
+        }
+    }
 }
