@@ -10,6 +10,9 @@ final class Admission {
     private int commands;
     private long bytes;
 
+    /** Read without the lock. */
+    private volatile boolean crowded;
+
     Admission(SequencerLimits limits, ValueMemory values) {
         this.limits = limits;
         this.values = values;
@@ -23,6 +26,7 @@ final class Admission {
         }
         commands++;
         bytes += sizeBytes;
+        updateCrowded();
         return true;
     }
 
@@ -31,6 +35,19 @@ final class Admission {
         commands--;
         bytes -= command.sizeBytes;
         values.leave(command);
+        updateCrowded();
+    }
+
+    private void updateCrowded() {
+        boolean now = bytes > values.capacityBytes() / 4;
+        if (now != crowded) {
+            crowded = now;
+        }
+    }
+
+    /** Returns whether the commands in flight are so large that further ones need memory first. Thread-safe. */
+    boolean isCrowded() {
+        return crowded;
     }
 
     int commands() {

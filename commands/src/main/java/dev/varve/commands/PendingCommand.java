@@ -51,7 +51,7 @@ final class PendingCommand implements WriteCallback {
      */
     private static final int LARGE_BYTES = 16 << 10;
 
-    /** Commands of this size are encoded only when there is memory for that, under the lock. */
+    /** Commands of this size are encoded only when there is memory for that; so are large ones among many others. */
     private static final int HUGE_BYTES = 512 << 10;
 
     /** A write is copied when it is encoded, and once more into an entry of the log. */
@@ -86,6 +86,9 @@ final class PendingCommand implements WriteCallback {
     ConditionResult @Nullable [] findings;
     /** The memory that the command holds for values; null if it is small and computes nothing. */
     final ValueMemory.@Nullable Share valueShare;
+
+    /** Whether the command is encoded under the lock, once there is memory for its copies. */
+    private final boolean huge;
 
     /** Whether a cold read has found no memory for its value. */
     boolean lacksMemory;
@@ -141,6 +144,7 @@ final class PendingCommand implements WriteCallback {
     /**
      * Creates a pending command and encodes its effects, if they do not depend on the decision.
      *
+     * @param crowded see {@link Admission#isCrowded}
      * @throws StoreException if the proposer can never accept such effects
      */
     PendingCommand(
@@ -150,7 +154,8 @@ final class PendingCommand implements WriteCallback {
             Command command,
             @Nullable RequestRecord note,
             Durability durability,
-            CommandCallback callback) {
+            CommandCallback callback,
+            boolean crowded) {
         this.sequencer = sequencer;
         this.command = command;
         this.durability = durability;
@@ -161,7 +166,7 @@ final class PendingCommand implements WriteCallback {
         this.conditions = conditions(command, note);
         this.usersRevision = command.sender().usersRevision();
         this.computation = command.computed().isEmpty() ? null : new Computation(command, state);
-        boolean huge = sizeBytes >= HUGE_BYTES;
+        this.huge = sizeBytes >= (crowded ? LARGE_BYTES : HUGE_BYTES);
         this.valueShare = computation == null && !huge ? null : new ValueMemory.Share();
         if (!huge && (computation == null || (sizeBytes >= LARGE_BYTES && isGuessed(computation, state)))) {
             write(proposer);
@@ -259,8 +264,8 @@ final class PendingCommand implements WriteCallback {
         if (valueShare == null) {
             return true;
         }
-        long bytes = (sizeBytes >= HUGE_BYTES ? LOG_COPIES * sizeBytes : 0)
-                + (computation == null ? 0 : computation.valueBytes(sizeBytes));
+        long bytes =
+                (huge ? LOG_COPIES * sizeBytes : 0) + (computation == null ? 0 : computation.valueBytes(sizeBytes));
         memory.reduce(valueShare, bytes);
         return memory.tryHold(valueShare, bytes);
     }

@@ -108,6 +108,10 @@ final class ValueMemory {
         }
     }
 
+    long capacityBytes() {
+        return capacityBytes;
+    }
+
     synchronized long usedBytes() {
         return usedBytes;
     }

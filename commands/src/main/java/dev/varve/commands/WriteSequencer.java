@@ -70,7 +70,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private long lastSequence;
 
-    @GuardedBy("lock")
+    /** Guarded by the lock, except for {@link Admission#isCrowded}. */
     private final Admission admission;
 
     private final ValueMemory memory;
@@ -114,7 +114,14 @@ public final class WriteSequencer {
         do {
             try {
                 pending = new PendingCommand(
-                        this, state, proposer, command, requests.note(command), durability, callback);
+                        this,
+                        state,
+                        proposer,
+                        command,
+                        requests.note(command),
+                        durability,
+                        callback,
+                        admission.isCrowded());
             } catch (StoreException e) {
                 callback.failed(e);
                 return;

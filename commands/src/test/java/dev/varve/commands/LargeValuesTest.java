@@ -29,7 +29,7 @@ class LargeValuesTest {
 
     private final FakeLog log = new FakeLog();
     private final ManualExecutor coldReads = new ManualExecutor();
-    private final WriteSequencer sequencer;
+    private WriteSequencer sequencer;
 
     LargeValuesTest() {
         log.limits = new ValueLimits(5000, 10_000);
@@ -145,7 +145,9 @@ class LargeValuesTest {
     }
 
     @Test
-    void largePutsAreEncodedOneAfterTheOther() {
+    void largePutsAreEncodedOnlyWhenThereIsMemory() {
+        log.limits = new ValueLimits(2 << 20, 2 << 20);
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 5 << 20, 1000));
         int[] encoded = new int[1];
         log.whilePreparing = () -> encoded[0]++;
         List<Answer> answers = IntStream.range(0, 4)
@@ -153,9 +155,9 @@ class LargeValuesTest {
                 .toList();
         Answer small = submit(Command.put(key(5), key(5)));
 
-        assertThat(encoded[0]).as("the first one and the small one").isEqualTo(2);
+        assertThat(encoded[0]).as("the first two and the small one").isEqualTo(3);
         nothingIsLeftInFlight();
-        assertThat(small.committed).isLessThan(answers.get(1).committed);
+        assertThat(small.committed).isPositive().isLessThan(answers.get(2).committed);
     }
 
     @Test

@@ -40,8 +40,14 @@ public final class ReplicatedStore {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicatedStore.class);
 
-    /** A forwarded command may have so many bytes more than twice the largest write. Every node takes such frames. */
+    /** A forwarded command may have so many bytes more than twice the largest write. Every node takes that. */
     private static final int FORWARD_MARGIN_BYTES = 4 << 20;
+
+    /**
+     * A forwarded command is awaited so long, even if its client has given up. It takes memory until the leader
+     * has it, so further commands must not take its place: they would only pile up in the link.
+     */
+    private static final int FORWARD_MILLIS_MIN = 10_000;
 
     private final Store store;
     private final ReplicaNode replica;
@@ -154,24 +160,25 @@ public final class ReplicatedStore {
                         "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
                                 + "; send it in parts, or raise --max-batch-bytes");
             }
-            transport.call(to, MessageIds.FORWARD, body, timeoutMillis, new CallCallback() {
-                @Override
-                public void answered(byte[] answer) {
-                    CommandCodec.Answer decoded;
-                    try {
-                        decoded = CommandCodec.decodeAnswer(answer);
-                    } catch (IllegalArgumentException e) {
-                        arrival.lost(false, "its answer is malformed: " + e.getMessage());
-                        return;
-                    }
-                    arrival.answered(decoded);
-                }
+            transport.call(
+                    to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
+                        @Override
+                        public void answered(byte[] answer) {
+                            CommandCodec.Answer decoded;
+                            try {
+                                decoded = CommandCodec.decodeAnswer(answer);
+                            } catch (IllegalArgumentException e) {
+                                arrival.lost(false, "its answer is malformed: " + e.getMessage());
+                                return;
+                            }
+                            arrival.answered(decoded);
+                        }
 
-                @Override
-                public void failed(boolean unsent, String why) {
-                    arrival.lost(unsent, why);
-                }
-            });
+                        @Override
+                        public void failed(boolean unsent, String why) {
+                            arrival.lost(unsent, why);
+                        }
+                    });
         }
 
         @Override

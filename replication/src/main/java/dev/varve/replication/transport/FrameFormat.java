@@ -1,10 +1,14 @@
 package dev.varve.replication.transport;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
+import com.google.protobuf.WireFormat;
 import dev.varve.storage.format.Checksum;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.Unpooled;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -39,10 +43,16 @@ final class FrameFormat {
 
     private static final int MAX_FAILURE_BYTES = 2048;
 
+    /** Larger entries are not copied into their frame. */
+    private static final int COPIED_BYTES_MAX = 512 << 10;
+
     private FrameFormat() {}
 
     /** Encodes a frame whose body is a message of JRaft. */
     static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, int number, Message message) {
+        if (message instanceof AppendEntriesRequest append && append.getData().size() > COPIED_BYTES_MAX) {
+            return encodeLarge(kind, call, number, append);
+        }
         int size = message.getSerializedSize();
         ByteBuf frame = allocator.heapBuffer(HEADER_BYTES + size);
         try {
@@ -55,6 +65,28 @@ final class FrameFormat {
             throw new UncheckedIOException("the encoded size of a message differs from its announced size", e);
         }
         return finish(frame, kind, call, number, size);
+    }
+
+    /** Protocol Buffers take fields in any order, so the data of the entries can follow all others as they are. */
+    private static ByteBuf encodeLarge(MessageKind kind, long call, int number, AppendEntriesRequest append) {
+        ByteBuffer data = append.getData().asReadOnlyByteBuffer();
+        ByteArrayOutputStream head = new ByteArrayOutputStream();
+        head.writeBytes(new byte[HEADER_BYTES]);
+        try {
+            CodedOutputStream out = CodedOutputStream.newInstance(head);
+            append.toBuilder().clearData().build().writeTo(out);
+            out.writeTag(AppendEntriesRequest.DATA_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
+            out.writeUInt32NoTag(data.remaining());
+            out.flush();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot write to an array", e);
+        }
+        ByteBuf first = Unpooled.wrappedBuffer(head.toByteArray());
+        header(first, kind, call, number, head.size() - HEADER_BYTES + data.remaining());
+        CRC32C crc = new CRC32C();
+        crc.update(first.array(), 8, head.size() - 8);
+        crc.update(data.duplicate());
+        return Unpooled.wrappedBuffer(first.setIntLE(4, (int) crc.getValue()), Unpooled.wrappedBuffer(data));
     }
 
     /** Encodes a frame whose body is not a message. */
@@ -88,13 +120,18 @@ final class FrameFormat {
         return encode(allocator, MessageKind.FAILURE, call, shortened.getBytes(StandardCharsets.UTF_8));
     }
 
-    private static ByteBuf finish(ByteBuf frame, MessageKind kind, long call, int number, int bodyBytes) {
-        int length = MIN_LENGTH + bodyBytes;
-        frame.setIntLE(0, length);
+    /** Writes the header, except for the checksum. */
+    private static void header(ByteBuf frame, MessageKind kind, long call, int number, int bodyBytes) {
+        frame.setIntLE(0, MIN_LENGTH + bodyBytes);
         frame.setLongLE(8, call);
         frame.setByte(16, kind.code());
         frame.setByte(17, 0);
         frame.setShortLE(18, number);
+    }
+
+    private static ByteBuf finish(ByteBuf frame, MessageKind kind, long call, int number, int bodyBytes) {
+        int length = MIN_LENGTH + bodyBytes;
+        header(frame, kind, call, number, bodyBytes);
         frame.setIntLE(4, Checksum.of(frame.array(), frame.arrayOffset() + 8, length - 4));
         return frame.writerIndex(LENGTH_BYTES + length);
     }

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 record Hello(int version, String cluster, String from, String to, String member, ByteString token, Spoken spoken) {
 
+    private static final String WITHOUT_CLUSTER = "' does not belong to a cluster yet";
+
     static final int VERSION = 1;
 
     /** The protocol versions that this program speaks. */
@@ -142,7 +144,12 @@ record Hello(int version, String cluster, String from, String to, String member,
 
     /** Returns the refusal of a node that is about to join a cluster. */
     static String withoutCluster(String node) {
-        return "node '" + node + "' does not belong to a cluster yet";
+        return "node '" + node + WITHOUT_CLUSTER;
+    }
+
+    /** Returns whether a refusal is one of {@link #withoutCluster}, which is usual while a cluster is founded. */
+    static boolean isWithoutCluster(String refusal) {
+        return refusal.endsWith(WITHOUT_CLUSTER);
     }
 
     /** Returns why this node refuses the sender, or null if it accepts it. Requires a common protocol version. */
@@ -151,6 +158,9 @@ record Hello(int version, String cluster, String from, String to, String member,
         if (!asks() && !cluster.equals(self.cluster())) {
             if (self.cluster().equals(TransportIdentity.NO_CLUSTER)) {
                 return withoutCluster(self.node());
+            }
+            if (cluster.equals(TransportIdentity.NO_CLUSTER)) { // It has not heard yet that the cluster is founded.
+                return withoutCluster(from);
             }
             return "node '" + self.node() + "' belongs to cluster '" + self.cluster() + "', node '" + from
                     + "' to cluster '" + cluster + "'. A node that moves to the other cluster needs an empty"

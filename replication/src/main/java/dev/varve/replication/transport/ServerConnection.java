@@ -153,7 +153,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void refuse(String words) {
-        if (words.equals(Hello.withoutCluster(transport.identity().node()))) {
+        if (Hello.isWithoutCluster(words)) {
             server.abandoned(channel, words);
         } else {
             server.refused(channel, words);

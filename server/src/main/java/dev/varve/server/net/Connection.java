@@ -34,6 +34,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** The maximum number of unanswered writes of one connection. */
     static final int PIPELINE_DEPTH = 128;
 
+    /** No request begins while the unanswered ones have so many bytes. Its time would pass while it waits for them. */
+    private static final long PIPELINE_BYTES_MAX = 4 << 20;
+
     private static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long LINGER_NANOS_SHORT = TimeUnit.MILLISECONDS.toNanos(500);
     private static final Logger logger = LoggerFactory.getLogger(Connection.class);
@@ -50,6 +53,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** The answer to the suspended request if its deadline passes. Null if no request is suspended. */
     private @Nullable Problem late;
 
+    private long unansweredBytes;
     private long suspensions;
     private boolean inReadBurst;
     private boolean unflushed;
@@ -215,6 +219,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     public final boolean canBegin() {
         return !noMoreRequests
                 && unanswered.size() < PIPELINE_DEPTH
+                && unansweredBytes < PIPELINE_BYTES_MAX
                 && hasRoomForAnswers()
                 && !loop.network().draining();
     }
@@ -264,6 +269,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Adds an answer to the queue, and allows the next request to be read. */
     public final void enqueue(PendingAnswer answer) {
         unanswered.add(answer);
+        unansweredBytes += answer.leaseBytes();
         intake().next();
     }
 
@@ -281,6 +287,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         long now = loop.now();
         for (PendingAnswer next = unanswered.peek(); next != null && next.answerable(); next = unanswered.peek()) {
             unanswered.remove();
+            unansweredBytes -= next.leaseBytes();
             boolean last = intake().state() == Intake.State.HEAD
                     && closesAfterThis(); // Otherwise another request is in progress.
             encode(next, last);

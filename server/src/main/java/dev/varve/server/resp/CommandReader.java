@@ -62,7 +62,7 @@ final class CommandReader extends Intake {
     }
 
     private void append(ByteBuf bytes) {
-        ByteBuf held = input;
+        ByteBuf held = input == null ? null : input.discardReadBytes(); // A long pipeline may never leave it empty.
         input = held == null
                 ? bytes
                 : ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(

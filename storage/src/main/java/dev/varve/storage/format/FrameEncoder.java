@@ -10,7 +10,7 @@ import java.util.Arrays;
  */
 public final class FrameEncoder {
 
-    private static final int LARGE_BYTES = 1 << 20;
+    private static final int LARGE_BYTES = 16 << 10;
 
     private static final int U16_MAX = 0xffff;
 

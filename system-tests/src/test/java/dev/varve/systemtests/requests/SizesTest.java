@@ -13,6 +13,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -264,6 +268,35 @@ class SizesTest {
 
     private static Input distinct(int keys) {
         return SHORT.withKeys(keys, i -> "m" + Integer.toString(1_679_616 + i, 36));
+    }
+
+    /** Only the memory for requests holds these back, and a cluster copies each value several times. */
+    @Test
+    void pipelinesOfLargeWritesThroughAllNodesAtOnce() throws Exception {
+        Row set = new Row(Need.WRITE, "set $key $value", null);
+        for (int bytes : List.of(256 << 10, 1 << 20, 8_000_000)) {
+            List<byte[]> command = set.bytes(SHORT.withBytes("v".repeat(bytes)), null);
+            int commands = ((FULL ? 96 : 24) << 20) / bytes;
+            List<Callable<Answer>> clients = ClusterProcesses.NAMES.stream()
+                    .<Callable<Answer>>map(name -> () -> {
+                        try (Wire wire = nodes.connect(name, true, null)) {
+                            wire.send(Collections.nCopies(commands, command).stream()
+                                    .flatMap(List::stream)
+                                    .toList());
+                            for (int i = 0; i < commands; i++) {
+                                assertThat(wire.reply().text())
+                                        .matches("(?s)\\+OK.*|-(UNKNOWN|LOADING) .*"); // The machine may be too slow.
+                            }
+                            return wire.call("PING");
+                        }
+                    })
+                    .toList();
+            try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+                for (Future<Answer> last : threads.invokeAll(clients)) {
+                    assertThat(last.get().text()).startsWith("+PONG");
+                }
+            }
+        }
     }
 
     /** The transaction ends with a key that is too long. So all its commands run, and nothing changes. */
