@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
@@ -540,6 +541,26 @@ class ShippedCheckpointTest {
                     "at call " + nth, () -> fetched.check(files.disk().copy()));
         }
         assertThat(calls).isGreaterThan(20);
+    }
+
+    /** Otherwise a checkpoint could delete the segment first, and the failed truncation would stop the log. */
+    @Test
+    void aSegmentCountsAsSealedOnlyWhenItsFileIsTruncated() throws Exception {
+        SimulatedEnvironment simulated = SimulatedEnvironment.create(10);
+        List<Boolean> sealed = new CopyOnWriteArrayList<>();
+        try (MemberStore member = MemberStore.open(simulated.environment(), LEADER)) {
+            simulated
+                    .files()
+                    .watch(call -> member.state().log().segments().ofLog().stream()
+                            .filter(segment -> call.kind() == CallKind.TRUNCATE
+                                    && call.path().endsWith(segment.name().toString()))
+                            .forEach(segment -> sealed.add(segment.sealed())));
+            for (int i = 0; i < 100 && sealed.isEmpty(); i++) {
+                member.write(new WriteBatch().put(new byte[] {7}, new byte[5_000]), 1);
+            }
+            simulated.files().watch(call -> {});
+        }
+        assertThat(sealed).isNotEmpty().containsOnly(false);
     }
 
     @Test

@@ -396,8 +396,8 @@ final class LogWriter {
                 written = segment;
                 if (run.seals) {
                     force(segment, writes, batch.bytes);
-                    segment.seal();
                     segment.file().truncate(end); // Only now: a truncated file without a seal counts as damaged.
+                    segment.seal(); // Last, since a checkpoint may now pass the segment and delete it.
                 }
             }
             if (force) {
