@@ -43,7 +43,11 @@ public final class CommandRights {
                 case Mutation.DeleteRange delete -> {
                     if (!user.may(Right.Kind.WRITE, delete.range())) {
                         byte[] start = delete.range().start();
-                        return refusal(user, Right.Kind.WRITE, start == null ? new byte[0] : start);
+                        return start == null
+                                ? new StoreException(
+                                        StoreException.Kind.NOT_ALLOWED,
+                                        "user '" + user.name() + "' may not write all keys; nothing was written")
+                                : refusal(user, Right.Kind.WRITE, start);
                     }
                 }
             }

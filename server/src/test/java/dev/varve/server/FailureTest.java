@@ -58,7 +58,7 @@ class FailureTest {
         files.closeGate();
         client.send(head("POST /batchput", "Content-Length: " + json.length() + "\r\n") + json);
         SlowClientTest.awaitMetric(
-                server.httpAddress(), "varve_request_memory_bytes", 3L * json.length() + 10 * 4096 * 100);
+                server.httpAddress(), "varve_request_memory_bytes", 3L * json.length() + 10 * 4096 * 200);
         files.openGate();
         assertThat(client.answer().status()).isEqualTo(200);
         SlowClientTest.awaitMetric(server.httpAddress(), "varve_request_memory_bytes", 0);

@@ -228,6 +228,7 @@ public final class KeyValueService {
         Executor suspended = reader.suspend();
         served.cursors()
                 .find(
+                        caller.name(),
                         cursor,
                         terms.deadlineNanos(),
                         key -> suspended.execute(() -> {

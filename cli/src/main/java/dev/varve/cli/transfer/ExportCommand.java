@@ -10,6 +10,7 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.RangeOptions;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -109,6 +110,10 @@ public final class ExportCommand implements Callable<Integer> {
                 exporter.run(range.query(keys, start, end), sink);
                 sink.finish();
             } catch (IOException | RuntimeException e) {
+                if (e instanceof RefusedException refused && refused.status() == 403) {
+                    progress.say("Export only keys that the user may read, with --prefix.");
+                    throw e;
+                }
                 progress.say(
                         sink.keepsParts()
                                 ? howToGoOn(exporter)

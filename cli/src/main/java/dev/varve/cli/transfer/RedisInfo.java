@@ -74,7 +74,8 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
         for (Map.Entry<String, String> field : fields.entrySet()) {
             Matcher database = DATABASE.matcher(field.getKey() + "=" + field.getValue());
             if (database.lookingAt() && !database.group(1).equals("" + address.database())) {
-                others.add("Another database has " + database.group(2) + " keys: " + address.other(database.group(1)));
+                others.add("Another database has " + database.group(2)
+                        + (database.group(2).equals("1") ? " key: " : " keys: ") + address.other(database.group(1)));
             }
         }
         return others;

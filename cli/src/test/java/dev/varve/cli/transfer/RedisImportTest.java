@@ -175,7 +175,7 @@ class RedisImportTest {
                 .isEqualTo(ExitCode.FAILED);
         assertThat(shell.err())
                 .contains("Importing redis://" + place + "/0 into ")
-                .contains("Another database has 1 keys: redis://" + place + "/5")
+                .contains("Another database has 1 key: redis://" + place + "/5")
                 .contains("Imported 3002 entries")
                 .contains("not strings: 1 hash, 1 list, such as ", "'user:1'", "'jobs'")
                 .doesNotContain("s3cret");

@@ -39,7 +39,10 @@ public final class CursorQuestions implements ScanCursors.Others {
     /** Answers the questions of other members from now on. */
     public void answer(ScanCursors own) {
         transport.handle(MessageIds.CURSOR, (from, body, reply) -> {
-            byte[] key = own.given(new BodyReader(body).i64());
+            BodyReader in = new BodyReader(body);
+            long cursor = in.i64();
+            byte[] key = own.given(cursor);
+            own.pass(in.textOr(""), cursor);
             reply.answer(
                     key == null
                             ? new BodyWriter(1).u8(0).bytes()
@@ -51,7 +54,7 @@ public final class CursorQuestions implements ScanCursors.Others {
     }
 
     @Override
-    public void ask(int giver, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
+    public void ask(int giver, String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
         RaftConfiguration now = members.get();
         String node = Stream.concat(now.voters().stream(), now.learners().stream())
                 .filter(member -> ScanCursors.hash(member) == giver)
@@ -62,21 +65,25 @@ public final class CursorQuestions implements ScanCursors.Others {
             callback.accept(null);
         } else {
             long patience = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ANSWER_MILLIS);
-            ask(node, cursor, Math.min(deadlineNanos - patience, 0) + patience, callback);
+            ask(
+                    node,
+                    new BodyWriter(64).i64(cursor).text(user).bytes(),
+                    Math.min(deadlineNanos - patience, 0) + patience,
+                    callback);
         }
     }
 
-    private void ask(String node, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
+    private void ask(String node, byte[] question, long deadlineNanos, Consumer<byte @Nullable []> callback) {
         OptionalInt newest = statuses.newestMessage(node);
         long leftMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos());
         if (leftMillis <= 0) {
             callback.accept(null);
         } else if (newest.isEmpty()) {
-            transport.schedule(() -> ask(node, cursor, deadlineNanos, callback), PAUSE_MILLIS);
+            transport.schedule(() -> ask(node, question, deadlineNanos, callback), PAUSE_MILLIS);
         } else if (newest.getAsInt() < MessageIds.CURSOR) {
             callback.accept(null);
         } else {
-            byte[] question = new BodyWriter(8).i64(cursor).bytes();
+
             transport.call(node, MessageIds.CURSOR, question, leftMillis, new Answered(callback));
         }
     }

@@ -60,7 +60,7 @@ public final class ScanCursors {
          * @param giver its {@link #hash}
          * @param callback receives the key, or null if that member does not know it or does not answer
          */
-        void ask(int giver, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback);
+        void ask(int giver, String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback);
     }
 
     private final Ticker ticker;
@@ -104,10 +104,7 @@ public final class ScanCursors {
      * @return 0 if and only if the scan is complete
      */
     public synchronized long advance(String user, long former, byte @Nullable [] key) {
-        Position left = positions.get(former);
-        if (left != null && left.user.equals(user) && close(former, left)) {
-            passed.add(former);
-        }
+        pass(user, former);
         if (key == null) {
             return 0;
         }
@@ -130,6 +127,14 @@ public final class ScanCursors {
             forget(first.getFirst());
         }
         return cursor;
+    }
+
+    /** Records that a user's scan has continued from a cursor, perhaps on another node. */
+    synchronized void pass(String user, long cursor) {
+        Position left = positions.get(cursor);
+        if (left != null && left.user.equals(user) && close(cursor, left)) {
+            passed.add(cursor);
+        }
     }
 
     /** Takes a cursor from the open ones of its user. Returns false if it is not among them. */
@@ -164,13 +169,13 @@ public final class ScanCursors {
      *
      * @param callback receives the key, or null if no node knows the cursor; perhaps before this call returns
      */
-    public void find(long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
+    public void find(String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
         byte[] own = given(cursor);
         int from = (int) (cursor >>> Integer.SIZE);
         if (own != null || from == giver) {
             callback.accept(own);
         } else {
-            others.ask(from, cursor, deadlineNanos, callback);
+            others.ask(from, user, cursor, deadlineNanos, callback);
         }
     }
 }

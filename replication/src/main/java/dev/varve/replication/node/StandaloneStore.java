@@ -56,7 +56,8 @@ public final class StandaloneStore implements ServedStore {
         this.node = node;
         this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
         this.users = new LocalUsers(sequencer);
-        this.cursors = new ScanCursors(node, environment, (giver, cursor, deadline, callback) -> callback.accept(null));
+        this.cursors =
+                new ScanCursors(node, environment, (giver, user, cursor, deadline, callback) -> callback.accept(null));
     }
 
     /** See {@link LocalSequencer#logTime}. */

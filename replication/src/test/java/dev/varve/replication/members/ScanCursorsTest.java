@@ -25,13 +25,13 @@ import org.junit.jupiter.api.Test;
 class ScanCursorsTest {
 
     private static final byte[] KEY = "city".getBytes(UTF_8);
-    private static final ScanCursors.Others NOBODY = (giver, cursor, deadline, callback) -> callback.accept(null);
+    private static final ScanCursors.Others NOBODY = (giver, user, cursor, deadline, callback) -> callback.accept(null);
 
     private final SimulatedEnvironment simulated = SimulatedEnvironment.create(1);
 
     private static byte @Nullable [] find(ScanCursors cursors, long cursor) throws Exception {
         CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
-        cursors.find(cursor, System.nanoTime() + TimeUnit.SECONDS.toNanos(30), found::complete);
+        cursors.find("app", cursor, System.nanoTime() + TimeUnit.SECONDS.toNanos(30), found::complete);
         return found.get(30, TimeUnit.SECONDS);
     }
 
@@ -125,7 +125,10 @@ class ScanCursorsTest {
             ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
             CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
             asking.find(
-                    given.advance("app", 0, KEY), System.nanoTime() + TimeUnit.SECONDS.toNanos(30), found::complete);
+                    "app",
+                    given.advance("app", 0, KEY),
+                    System.nanoTime() + TimeUnit.SECONDS.toNanos(30),
+                    found::complete);
             statuses.start(); // Only now b reports what it answers.
             try {
                 return found.get(30, TimeUnit.SECONDS);

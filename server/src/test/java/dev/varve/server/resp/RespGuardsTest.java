@@ -358,6 +358,17 @@ class RespGuardsTest {
         assertThat(other.call("EXEC")).isEqualTo("*-1");
     }
 
+    /** A node closes its store when a checkpoint of the leader replaces it. */
+    @Test
+    void commandsAboutTheServerAreAnsweredWhileItsStoreIsClosed() throws Exception {
+        server.store().close();
+
+        for (String command : List.of("INFO", "LASTSAVE", "TIME", "DBSIZE", "ROLE")) {
+            assertThat(other.call(command)).as(command).matches("(?s)(-LOADING |[$:*]).*");
+        }
+        assertThat(other.call("PING")).isEqualTo("+PONG");
+    }
+
     @Test
     void errorsAreOneLineOfUtf8() throws Exception {
         String name = new String("不上č\r\n\u001b".getBytes(UTF_8), ISO_8859_1);
