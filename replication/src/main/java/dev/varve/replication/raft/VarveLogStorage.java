@@ -156,12 +156,7 @@ public final class VarveLogStorage implements LogStorage {
             return known.entry();
         }
         try {
-            dev.varve.storage.log.LogEntry entry = reader.entry(index);
-            if (entry == null) {
-                return null;
-            }
-            onEntry.accept(entry.payload().limit());
-            return RaftEntries.toRaft(entry);
+            return read(index);
         } catch (IOException | RuntimeException e) {
             logger.error("entry {} of the log cannot be read", index, e);
             long term = durableTerm(index);
@@ -170,6 +165,18 @@ public final class VarveLogStorage implements LogStorage {
                 return null;
             }
             return new UnreadableEntry(index, term == 0 ? UnreadableEntry.UNKNOWN_TERM : term, e);
+        }
+    }
+
+    /** One follower at a time, since each read needs two copies of the entry for a moment. */
+    private @Nullable LogEntry read(long index) throws IOException {
+        synchronized (reader) {
+            dev.varve.storage.log.LogEntry entry = reader.entry(index);
+            if (entry == null) {
+                return null;
+            }
+            onEntry.accept(entry.payload().limit());
+            return RaftEntries.toRaft(entry);
         }
     }
 

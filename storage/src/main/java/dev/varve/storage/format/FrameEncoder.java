@@ -12,6 +12,9 @@ public final class FrameEncoder {
 
     private static final int LARGE_BYTES = 16 << 10;
 
+    /** A large write gets room for the rows of its request, so that it need not be copied for them. */
+    private static final int ROWS_BYTES = 512;
+
     private static final int U16_MAX = 0xffff;
 
     private ByteBuffer bytes;
@@ -22,7 +25,7 @@ public final class FrameEncoder {
 
     /** @param expectedBytes initial capacity; it grows as needed */
     public FrameEncoder(int expectedBytes) {
-        bytes = allocate(Math.max(64, expectedBytes));
+        bytes = allocate(expectedBytes < LARGE_BYTES ? Math.max(64, expectedBytes) : expectedBytes + ROWS_BYTES);
     }
 
     private static ByteBuffer allocate(int size) {
@@ -86,7 +89,7 @@ public final class FrameEncoder {
     private void reserve(int more) {
         int needed = Math.addExact(bytes.position(), more);
         if (needed > bytes.capacity()) {
-            // A large write usually grows only by the row of its request.
+
             long step = bytes.capacity() < LARGE_BYTES ? bytes.capacity() : bytes.capacity() / 8;
             ByteBuffer larger =
                     allocate(Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16, bytes.capacity() + step)));
