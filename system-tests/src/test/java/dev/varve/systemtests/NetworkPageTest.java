@@ -198,7 +198,7 @@ class NetworkPageTest {
                 assertThat(List.of(busy.line(), busy.line(), busy.line())).containsExactly("+OK", "$4096", value);
             }
             String sessions = askHaproxy("show sess");
-            assertThat(count(sessions, "be=varve .* exp=2[34]d"))
+            assertThat(count(sessions, "be=varve .* rq.*,rx=2[34]d.* rp.*,rx=2[34]d"))
                     .as("HAProxy would close both connections only after weeks: %s", sessions)
                     .isEqualTo(2);
             idle.send("PING\r\n");
