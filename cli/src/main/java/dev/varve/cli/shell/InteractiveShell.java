@@ -129,8 +129,12 @@ final class InteractiveShell {
     /** Says so if no server is there. The shell stays usable: somebody may start one meanwhile. */
     private static void look(KeySearch keys, LineReader reader) {
         String away = keys.whyAway();
-        if (away != null) {
-            reader.printAbove("varve: " + away);
+        try {
+            if (away != null) {
+                reader.printAbove("varve: " + away);
+            }
+        } catch (IllegalStateException closed) {
+            // The shell has ended before the server answered.
         }
     }
 
