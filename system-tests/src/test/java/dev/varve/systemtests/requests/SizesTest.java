@@ -65,10 +65,6 @@ class SizesTest {
     private static final Pattern NAMES_LIMIT = Pattern.compile(
             "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds) \\d|\\d characters).*");
 
-    /** On a busy machine a large write takes longer than Redis clients wait, or than followers wait for a leader. */
-    private static final Pattern BUSY_MACHINE =
-            Pattern.compile("-UNKNOWN|-LOADING no leader|.*The leader changed while");
-
     private static final Pattern ABOUT_SIZE =
             Pattern.compile("(?s).*(bytes|limit|memory|too large|too long|too many).*");
 
@@ -196,9 +192,9 @@ class SizesTest {
         String words = answer.status() == 0 ? answer.text() : answer.body();
         if (!answer.isError()
                 || row.line().startsWith("HEAD ")
-                || BUSY_MACHINE.matcher(words).lookingAt()
+                || words.startsWith("-UNKNOWN")
                 || words.contains("key-not-found")) {
-            return;
+            return; // On a busy machine a large write takes longer than Redis clients wait.
         }
         boolean failed = answer.status() >= 500 || words.startsWith("-LOADING");
         if (failed
@@ -319,13 +315,10 @@ class SizesTest {
         try (Wire wire = nodes.connect(targets.getFirst(), false, null)) {
             for (int i = 0; i < keys; i++) {
                 String target = "/v1/key?key=" + input.key().apply(i);
-                while (!wire.http("HEAD " + target, "", null).text().matches("(?s).*Content-Length: 4\\d{6}\r.*")) {
+                if (!wire.http("HEAD " + target, "", null).text().matches("(?s).*Content-Length: 4\\d{6}\r.*")) {
                     Row put = new Row(Need.WRITE, "PUT " + target, "$value");
-                    Answer answer = wire.call(put, input.withBytes(LARGE), null);
-                    assertThat(answer.status() == 204
-                                    || BUSY_MACHINE.matcher(answer.body()).lookingAt())
-                            .as("%s", answer)
-                            .isTrue();
+                    assertThat(wire.call(put, input.withBytes(LARGE), null).status())
+                            .isEqualTo(204);
                 }
             }
         }
