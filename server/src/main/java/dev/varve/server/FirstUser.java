@@ -1,7 +1,7 @@
 package dev.varve.server;
 
 import dev.varve.replication.node.ServedStore;
-import dev.varve.server.http.HttpListener;
+import dev.varve.server.net.EventLoops;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.storage.io.Ticker;
@@ -30,7 +30,7 @@ final class FirstUser {
     private final ServerOptions.FirstAdministrator user;
     private final ServedStore served;
     private final UserAdmin users;
-    private final HttpListener http;
+    private final EventLoops loops;
     private final Ticker ticker;
 
     /** Since when the node has been ready. */
@@ -43,12 +43,12 @@ final class FirstUser {
             ServerOptions.FirstAdministrator user,
             ServedStore served,
             UserAdmin users,
-            HttpListener http,
+            EventLoops loops,
             Ticker ticker) {
         this.user = user;
         this.served = served;
         this.users = users;
-        this.http = http;
+        this.loops = loops;
         this.ticker = ticker;
         this.begin = ticker.nanos();
     }
@@ -59,7 +59,7 @@ final class FirstUser {
             users.found(user.name(), user.secret(), ticker.nanos() + ATTEMPT_NANOS, this::ended);
         } else {
             begin = ticker.nanos();
-            http.later(this::create, PAUSE_MILLIS);
+            loops.later(this::create, PAUSE_MILLIS);
         }
     }
 
@@ -77,7 +77,7 @@ final class FirstUser {
                         now);
                 trouble = now;
             }
-            http.later(this::create, PAUSE_MILLIS);
+            loops.later(this::create, PAUSE_MILLIS);
         }
     }
 }

@@ -2,40 +2,20 @@ package dev.varve.server;
 
 import dev.varve.commands.users.Right;
 import dev.varve.replication.members.ClusterOptions;
-import dev.varve.replication.members.NodeCertificate;
-import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.RestartingNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
-import dev.varve.server.metrics.Gauge;
-import dev.varve.server.metrics.LogSyncMetrics;
-import dev.varve.server.metrics.MetricsPage;
-import dev.varve.server.net.PortSecurity;
+import dev.varve.server.net.EventLoops;
 import dev.varve.server.resp.RespListener;
-import dev.varve.service.AccessControl;
-import dev.varve.service.AuditLog;
-import dev.varve.service.KeyValueService;
 import dev.varve.service.ReadPool;
-import dev.varve.service.SizeLimits;
-import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.admin.UserAdmin;
-import dev.varve.service.watch.Watches;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
-import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
-import java.net.BindException;
 import java.net.InetSocketAddress;
-import java.nio.file.FileSystemException;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -45,7 +25,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,8 +49,7 @@ public final class VarveServer implements AutoCloseable {
     private final ServerOptions options;
     private final ServedStore served;
     private final ExecutorService reads;
-    private final HttpListener http;
-    private final @Nullable RespListener resp;
+    private final ClientPorts ports;
     private final CertificateWatch certificates;
     private final @Nullable WarmUp warmUp;
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -80,15 +58,13 @@ public final class VarveServer implements AutoCloseable {
             ServerOptions options,
             ServedStore served,
             ExecutorService reads,
-            HttpListener http,
-            @Nullable RespListener resp,
+            ClientPorts ports,
             CertificateWatch certificates,
             @Nullable WarmUp warmUp) {
         this.options = options;
         this.served = served;
         this.reads = reads;
-        this.http = http;
-        this.resp = resp;
+        this.ports = ports;
         this.certificates = certificates;
         this.warmUp = warmUp;
     }
@@ -120,35 +96,32 @@ public final class VarveServer implements AutoCloseable {
     }
 
     private static VarveServer start(ServerOptions options, Environment environment, Runnable onLive) {
-        InetSocketAddress address = listenAddress(options);
+        // A wrong address is reported before any file is read.
+        var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
         NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse);
-        ClusterOptions cluster = cluster(options, certificates.node(), profile);
+        ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads());
-        ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
-        HttpListener http;
-        try {
-            http = listen(options, environment, pool, address, security(options, address, certificates.http()));
-        } catch (Throwable e) {
-            reads.shutdown();
-            throw portFailure("--http", options.httpHost() + ":" + options.httpPort(), e);
-        }
-        var _ = http.accepting().thenRun(onLive);
+        ClientPorts ports = null;
         ServedStore served = null;
-        RespListener resp = null;
         try {
-            resp = listenToRedisClients(options, environment, http, certificates);
+            ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
+            ports = new ClientPorts(options, environment, pool, certificates.http());
+            HttpListener http = ports.http();
+            var _ = http.accepting().thenRun(onLive);
             certificates.start();
             served = open(options, cluster, profile, environment, reads, http::awaiting);
-            everySecond(http, served, new LevelLog(profile.maxLevel()));
+            everySecond(ports.loops(), served, new LevelLog(profile.maxLevel()));
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
-            serve(options, http, resp, served, pool, environment, secret, certificates.gauges());
-            WarmUp warmUp = warmsUp ? WarmUp.start(http, environment) : null;
-            return new VarveServer(options, served, reads, http, resp, certificates, warmUp);
+            ports.serve(served, secret, certificates.gauges());
+            WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
+            return new VarveServer(options, served, reads, ports, certificates, warmUp);
         } catch (Throwable e) {
-            http.close();
+            if (ports != null) {
+                ports.close();
+            }
             reads.shutdown();
             certificates.close();
             if (served != null) {
@@ -158,8 +131,8 @@ public final class VarveServer implements AutoCloseable {
         }
     }
 
-    /** Does the small periodic tasks now, and then until the port is closed. */
-    private static void everySecond(HttpListener http, ServedStore served, LevelLog levels) {
+    /** Does the small periodic tasks now, and then until the ports are closed. */
+    private static void everySecond(EventLoops loops, ServedStore served, LevelLog levels) {
         try {
             served.users().known().uses().sweep();
             if (served.store().revision() > 0) { // A new store gets its level with its first write.
@@ -168,97 +141,17 @@ public final class VarveServer implements AutoCloseable {
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);
         }
-        http.later(() -> everySecond(http, served, levels), TimeUnit.SECONDS.toMillis(1));
-    }
-
-    /** Opens the HTTP port before there is a store. */
-    static HttpListener listen(
-            ServerOptions options,
-            Environment environment,
-            ReadPool pool,
-            InetSocketAddress address,
-            PortSecurity security) {
-        return HttpListener.open(
-                options,
-                new HttpListener.Surroundings(
-                        SizeLimits.of(options.store()),
-                        pool,
-                        environment.ticker()::nanos,
-                        environment.wallClock(),
-                        security),
-                address);
-    }
-
-    /** Opens the port for Redis clients, if there shall be one. */
-    private static @Nullable RespListener listenToRedisClients(
-            ServerOptions options, Environment environment, HttpListener http, CertificateWatch certificates) {
-        ClusterSettings.Address resp = options.resp();
-        if (resp == null) {
-            return null;
-        }
-        InetSocketAddress address = listenAddress("--resp", resp.host(), resp.port(), exposure(options));
-        try {
-            return new RespListener(
-                    http.loops(),
-                    address,
-                    security(options, address, certificates.http()),
-                    SizeLimits.of(options.store()),
-                    Objects.requireNonNullElse(VarveServer.class.getPackage().getImplementationVersion(), "unpackaged"),
-                    environment.wallClock(),
-                    environment.random());
-        } catch (Throwable e) {
-            throw portFailure("--resp", resp.host() + ":" + resp.port(), e);
-        }
-    }
-
-    /** Starts serving a store on the ports, with the metrics of both and the given ones. */
-    static void serve(
-            ServerOptions options,
-            HttpListener http,
-            @Nullable RespListener resp,
-            ServedStore served,
-            ReadPool pool,
-            Environment environment,
-            @Nullable String adminSecret,
-            List<Gauge> more) {
-        LogSyncMetrics syncs = new LogSyncMetrics();
-        served.addListener(syncs);
-        List<Gauge> gauges = new ArrayList<>(http.gauges());
-        gauges.addAll(more);
-        Watches watches = new Watches(served, pool);
-        gauges.add(new Gauge("varve_watches", "Watches that are open.", watches::count));
-        gauges.add(new Gauge(
-                "varve_watches_behind",
-                "Open watches that read the log by themselves, because their clients are slow or have just begun.",
-                watches::behind));
-        AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
-        UserAdmin users = new UserAdmin(served, audit, environment.random());
-        ServerOptions.FirstAdministrator first = options.firstAdministrator();
-        KeyValueService keys = new KeyValueService(served, pool);
-        ClusterAdmin admin = new ClusterAdmin(served, audit);
-        AccessControl access =
-                new AccessControl(served, audit, adminSecret, http.requiresSecret(), options.closedWithoutUsers());
-        http.serve(
-                keys, watches, admin, users, access, audit, new MetricsPage(served, syncs, http.loopMetrics(), gauges));
-        if (resp != null) {
-            resp.serve(
-                    keys,
-                    admin,
-                    new AccessControl(served, audit, adminSecret, resp.requiresSecret(), options.closedWithoutUsers()),
-                    audit);
-        }
-        if (first != null) {
-            new FirstUser(first, served, users, http, environment.ticker()).create();
-        }
+        loops.later(() -> everySecond(loops, served, levels), TimeUnit.SECONDS.toMillis(1));
     }
 
     /** The address of the HTTP port. */
     public InetSocketAddress httpAddress() {
-        return http.address();
+        return ports.http().address();
     }
 
     /** The address of the port for Redis clients, or null. */
     public @Nullable InetSocketAddress respAddress() {
+        RespListener resp = ports.resp();
         return resp == null ? null : resp.address();
     }
 
@@ -277,7 +170,7 @@ public final class VarveServer implements AutoCloseable {
 
     /** True if a request without a secret cannot write, or might not when this node knows all users. */
     public boolean needsSecret() {
-        return http.requiresSecret()
+        return ports.http().requiresSecret()
                 || options.closedWithoutUsers()
                 || served.users().awaited() != null
                 || !served.users().known().table().anonymous().has(Right.Kind.WRITE);
@@ -294,7 +187,7 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /**
-     * Shuts the server down. It transfers leadership to another node of the cluster, closes the port, waits at most
+     * Shuts the server down. It transfers leadership to another node of the cluster, closes the ports, waits at most
      * {@link Timeouts#shutdown} for requests in progress, and closes the store. Returns when everything is closed.
      * Further calls have no effect.
      */
@@ -307,12 +200,9 @@ public final class VarveServer implements AutoCloseable {
             warmUp.stop();
         }
         served.stepAside();
-        if (resp != null) {
-            resp.close();
-        }
-        http.drain(options.timeouts().shutdown().toNanos());
+        ports.loops().drain(options.timeouts().shutdown().toNanos());
         reads.shutdown();
-        http.close();
+        ports.close();
         awaitReads();
         served.close();
         certificates.close();
@@ -329,82 +219,6 @@ public final class VarveServer implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-    }
-
-    private static InetSocketAddress listenAddress(ServerOptions options) {
-        return listenAddress("--http", options.httpHost(), options.httpPort(), exposure(options));
-    }
-
-    /** Why a port for clients must not be reachable from other machines, and the remedy; null if it may be. */
-    private static @Nullable String exposure(ServerOptions options) {
-        return options.insecure() || options.tls() != null
-                ? null
-                : "any program that reaches it can read and change everything. Give the server a certificate (--tls-cert),"
-                        + " listen on 127.0.0.1, or add --insecure if the network is trusted.";
-    }
-
-    /** What the HTTP port demands of requests. */
-    private static PortSecurity security(
-            ServerOptions options, InetSocketAddress address, @Nullable Supplier<SslContext> tls) {
-        boolean takesPlain = tls == null || options.insecure();
-        return new PortSecurity(
-                tls, takesPlain, !takesPlain && !address.getAddress().isLoopbackAddress());
-    }
-
-    private static InetSocketAddress raftAddress(ServerOptions options, ClusterSettings settings) {
-        String remedy = options.insecure() || !settings.credentials().equals(ClusterSettings.Credentials.NONE)
-                ? null
-                : "any program that reaches it can read and change everything. Give the nodes a --cluster-secret-file"
-                        + " or certificates (--raft-tls-cert), listen on 127.0.0.1, or add --insecure if the network is"
-                        + " trusted.";
-        return listenAddress("--raft", settings.raftHost(), settings.raftPort(), remedy);
-    }
-
-    /** @param exposed why the address must not be reachable from other machines, and the remedy; null if it may be */
-    private static InetSocketAddress listenAddress(String option, String host, int port, @Nullable String exposed) {
-        InetSocketAddress address = new InetSocketAddress(host, port);
-        if (address.isUnresolved()) {
-            throw new StartupException(
-                    "The host \"" + host + "\" of " + option + " cannot be resolved. Give an address of this"
-                            + " machine, such as " + option + " 127.0.0.1:8080.",
-                    null);
-        }
-        if (!address.getAddress().isLoopbackAddress() && exposed != null) {
-            throw new StartupException(
-                    option + " " + host + ":" + port + " is reachable from other machines, and " + exposed, null);
-        }
-        return address;
-    }
-
-    /** Converts the settings for the node; null if it belongs to no cluster. */
-    private static @Nullable ClusterOptions cluster(
-            ServerOptions options, @Nullable NodeCertificate certificate, NodeProfile profile) {
-        ClusterSettings settings = options.cluster();
-        String node = options.nodeId();
-        if (settings == null || node == null) {
-            return null;
-        }
-        Map<String, InetSocketAddress> peers = new HashMap<>();
-        settings.peers()
-                .forEach((name, address) ->
-                        peers.put(name, InetSocketAddress.createUnresolved(address.host(), address.port())));
-        ClusterSettings.DnsName dns = settings.dns();
-        return new ClusterOptions(
-                node,
-                raftAddress(options, settings),
-                peers,
-                settings.bootstrap(),
-                dns == null
-                        ? null
-                        : new ClusterOptions.DnsName(
-                                InetSocketAddress.createUnresolved(dns.host(), dns.port()), dns.clusterSize()),
-                new NodeCredentials(settings.credentials().secret(), certificate),
-                ClusterOptions.ELECTION_MILLIS_DEFAULT,
-                settings.logRetentionBytes(),
-                settings.catchUpBytesPerSecond(),
-                settings.rebuild(),
-                settings.forceNewCluster(),
-                profile);
     }
 
     /** @param onWaiting receives the reason if the node has to wait for its store */
@@ -425,61 +239,13 @@ public final class VarveServer implements AutoCloseable {
         } catch (IOException e) {
             throw new StartupException("The cluster node cannot start: " + e.getMessage(), e);
         } catch (StoreException e) {
-            String directory = options.data().toAbsolutePath().normalize().toString();
-            String remedy = switch (e.kind()) {
-                case LOCKED -> "Another server uses " + directory + ". Stop it, or give another directory with --data.";
-                case UNUSABLE_DIRECTORY ->
-                    "The directory " + directory + " cannot be used."
-                            + (e.getCause() instanceof FileSystemException
-                                    ? " Check its owner and mode, or give another one with --data."
-                                    : "");
-                case UNSUPPORTED_VERSION ->
-                    "The files in " + directory + " were written by another version. Start that version, or"
-                            + " give another directory with --data.";
-                case CORRUPTION ->
-                    "A file in " + directory + " is damaged. Run \"varve verify " + directory
-                            + "\" to see what; "
-                            + (cluster == null
-                                    ? "restore the directory from a copy."
-                                    : "start with --rebuild to fetch everything from the other nodes.");
-                case DISK_FULL -> "No space is left on the disk of " + directory + ". Free some, and start again.";
-                case INVALID_ARGUMENT,
-                        TOO_LARGE,
-                        CLOSED,
-                        OVERLOADED,
-                        LOG_FAILED,
-                        OUTCOME_UNKNOWN,
-                        BLOCKED,
-                        NO_LEADER,
-                        UNAUTHENTICATED,
-                        NOT_ALLOWED,
-                        NOT_A_NUMBER,
-                        OUT_OF_RANGE,
-                        REQUEST_REUSED,
-                        REQUEST_TABLE_FULL,
-                        SNAPSHOT_EXPIRED,
-                        COMPACTED,
-                        IO -> "The store in " + directory + " cannot be opened.";
-            };
-            String detail = e.kind() == StoreException.Kind.LOCKED ? "" : " (" + e.getMessage() + ")";
-            throw new StartupException(remedy + detail, e);
+            throw StartupChecks.storeFailure(options, cluster != null, e);
         }
     }
 
     /** A server keeps some of its log for watches. */
     private static StoreOptions withRetention(StoreOptions store) {
         return store.logRetentionBytes() == 0 ? store.withLogRetentionBytes(LOG_RETENTION_BYTES) : store;
-    }
-
-    /** @param option the option that sets the address */
-    private static RuntimeException portFailure(String option, String where, Throwable cause) {
-        if (cause instanceof BindException) {
-            return new StartupException(
-                    "The address " + where + " cannot be opened: " + cause.getMessage()
-                            + ". Stop the other process, or choose another port with " + option + " HOST:PORT.",
-                    cause);
-        }
-        return new StartupException("The port " + where + " (" + option + ") cannot be opened: " + cause, cause);
     }
 
     private static ExecutorService readThreads(int count) {

@@ -2,7 +2,6 @@ package dev.varve.server;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
@@ -50,12 +49,12 @@ final class WarmUp implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(WarmUp.class);
 
-    private final HttpListener http;
+    private final ClientPorts ports;
     private final Environment environment;
     private final OwnedThread thread = new OwnedThread("varve-warm-up", this::run);
 
-    private WarmUp(HttpListener http, Environment environment) {
-        this.http = http;
+    private WarmUp(ClientPorts ports, Environment environment) {
+        this.ports = ports;
         this.environment = environment;
     }
 
@@ -73,10 +72,10 @@ final class WarmUp implements AutoCloseable {
     /**
      * Starts to warm up in the background.
      *
-     * @param http the port of the real server, which is ready afterwards
+     * @param ports the ports of the real server, which is ready afterwards
      */
-    static WarmUp start(HttpListener http, Environment environment) {
-        WarmUp warmUp = new WarmUp(http, environment);
+    static WarmUp start(ClientPorts ports, Environment environment) {
+        WarmUp warmUp = new WarmUp(ports, environment);
         warmUp.thread.start();
         return warmUp;
     }
@@ -97,7 +96,7 @@ final class WarmUp implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             logger.debug("Cannot warm up; the first requests will be slower", e);
         } finally {
-            http.setWarmingUp(false);
+            ports.http().setWarmingUp(false);
         }
         logger.debug("Warmed up in {} ms, {} rounds", (environment.ticker().nanos() - begin) / 1_000_000, rounds);
     }
@@ -115,7 +114,7 @@ final class WarmUp implements AutoCloseable {
     }
 
     private boolean hasClients() {
-        return http.loopMetrics().stream().anyMatch(LoopMetrics::hasServedData);
+        return ports.loops().metrics().stream().anyMatch(LoopMetrics::hasServedData);
     }
 
     /** Returns requests of all kinds, one after another. Each of them is answered with 200. */

@@ -1,5 +1,8 @@
 /**
  * A server process: its options, its start and shutdown, and its certificates.
+ *
+ * <p>{@link dev.varve.server.VarveServer} starts and stops everything in order. {@code ClientPorts} assembles the ports
+ * and the services behind them. {@code StartupChecks} checks addresses, and explains why a start has failed.
  */
 @NullMarked
 package dev.varve.server;

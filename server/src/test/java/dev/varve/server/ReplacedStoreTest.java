@@ -8,8 +8,6 @@ import dev.varve.commands.CommandCallback;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.http.HttpListener;
-import dev.varve.server.net.PortSecurity;
 import dev.varve.service.ReadPool;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -17,8 +15,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import java.lang.reflect.Proxy;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,16 +40,11 @@ class ReplacedStoreTest {
 
     private static final int MIB = 1 << 20;
 
-    private static HttpListener serve(ServerOptions options, ServedStore served, ExecutorService reads) {
+    private static ClientPorts serve(ServerOptions options, ServedStore served, ExecutorService reads) {
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
-        HttpListener http = VarveServer.listen(
-                options,
-                Environment.system(),
-                pool,
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                PortSecurity.NONE);
-        VarveServer.serve(options, http, null, served, pool, Environment.system(), null, List.of());
-        return http;
+        ClientPorts ports = new ClientPorts(options, Environment.system(), pool, null);
+        ports.serve(served, null, List.of());
+        return ports;
     }
 
     /** Serves a store, or the one that has taken its place. */
@@ -78,17 +69,17 @@ class ReplacedStoreTest {
                 ExecutorService reads = Executors.newCachedThreadPool()) {
             confirmed.put("large".getBytes(US_ASCII), new byte[100_000], Durability.MAJORITY);
             AtomicReference<Store> present = new AtomicReference<>(confirmed);
-            HttpListener http = serve(options, replaceable(new StandaloneStore(confirmed, "a", reads), present), reads);
-            try (RawClient reader = new RawClient(http.address())) {
+            ClientPorts ports = serve(options, replaceable(new StandaloneStore(confirmed, "a", reads), present), reads);
+            try (RawClient reader = new RawClient(ports.http().address())) {
                 List<RawClient> holders = new ArrayList<>();
                 for (int i = 0; i < 2; i++) {
-                    holders.add(new RawClient(http.address())
+                    holders.add(new RawClient(ports.http().address())
                             .send(head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n"))
                             .send(new byte[MIB]));
                 }
-                SlowClientTest.awaitMetric(http.address(), "varve_request_memory_bytes", 16L * MIB);
+                SlowClientTest.awaitMetric(ports.http().address(), "varve_request_memory_bytes", 16L * MIB);
                 reader.send(head(request));
-                SlowClientTest.awaitMetric(http.address(), "varve_requests_waiting_for_memory", 1);
+                SlowClientTest.awaitMetric(ports.http().address(), "varve_requests_waiting_for_memory", 1);
 
                 present.set(empty);
                 confirmed.close();
@@ -99,7 +90,7 @@ class ReplacedStoreTest {
                 Answer answer = reader.answer();
                 assertThat(answer.status()).as(answer.text()).isEqualTo(503);
             } finally {
-                http.close();
+                ports.close();
             }
         } finally {
             confirmed.close();
@@ -112,19 +103,19 @@ class ReplacedStoreTest {
         List<Runnable> waiting = new CopyOnWriteArrayList<>();
         try (Store store = Store.open(data, StoreOptions.defaults());
                 ExecutorService reads = Executors.newCachedThreadPool()) {
-            HttpListener http = serve(
+            ClientPorts ports = serve(
                     ServerOptions.builder(data).http("127.0.0.1", 0).build(),
                     withoutLeader(new StandaloneStore(store, "a", reads), waiting),
                     reads);
-            try (RawClient writer = new RawClient(http.address());
-                    RawClient reader = new RawClient(http.address())) {
+            try (RawClient writer = new RawClient(ports.http().address());
+                    RawClient reader = new RawClient(ports.http().address())) {
                 writer.send(head("PUT /put?key=a", "Content-Length: 1\r\n")).send(new byte[1]);
                 reader.send(head("GET /read?key=a"));
                 while (waiting.size() < 2) {
                     Thread.sleep(1);
                 }
             } finally {
-                http.close();
+                ports.close();
             }
             waiting.forEach(Runnable::run);
         }
@@ -160,15 +151,15 @@ class ReplacedStoreTest {
                 }
                 return false;
             });
-            HttpListener http = serve(
+            ClientPorts ports = serve(
                     ServerOptions.builder(data)
                             .http("127.0.0.1", 0)
                             .eventLoops(1)
                             .build(),
                     served,
                     reads);
-            try (RawClient unlucky = new RawClient(http.address());
-                    RawClient other = new RawClient(http.address())) {
+            try (RawClient unlucky = new RawClient(ports.http().address());
+                    RawClient other = new RawClient(ports.http().address())) {
                 unlucky.send(RawClient.put("a", "x") + head("GET /v1/cluster"));
                 other.send(RawClient.put("b", "x"));
                 assertThat(other.answer().status()).isEqualTo(200);
@@ -183,7 +174,7 @@ class ReplacedStoreTest {
                         .as("deadlines are looked at")
                         .isEqualTo(503);
             } finally {
-                http.close();
+                ports.close();
             }
         }
     }
@@ -199,16 +190,16 @@ class ReplacedStoreTest {
                 }
                 return false;
             });
-            HttpListener http =
+            ClientPorts ports =
                     serve(ServerOptions.builder(data).http("127.0.0.1", 0).build(), served, reads);
-            try (RawClient client = new RawClient(http.address())) {
+            try (RawClient client = new RawClient(ports.http().address())) {
                 failing.set(true);
                 for (int i = 0; i < 2; i++) {
                     assertThat(client.exchange(RawClient.put("a", "x")).status())
                             .isEqualTo(200);
                 }
             } finally {
-                http.close();
+                ports.close();
             }
         }
     }

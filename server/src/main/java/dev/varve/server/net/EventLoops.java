@@ -1,23 +1,32 @@
 package dev.varve.server.net;
 
+import dev.varve.server.metrics.LoopMetrics;
 import io.netty.channel.EventLoop;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** The event loops of a server, which run the connections of all its ports. Thread-safe. */
+/**
+ * The event loops of a server. They own all its ports, run their connections, and provide a timer. Two steps close
+ * them, {@link #drain} and {@link #close}, so that requests in progress can finish. Thread-safe.
+ */
 public final class EventLoops {
 
     private final NetworkContext network;
     private final MultiThreadIoEventLoopGroup group;
     private final Map<EventExecutor, EventLoopContext> loops = new HashMap<>();
+    private final List<Port> ports = new CopyOnWriteArrayList<>();
+    private final EventLoop timer;
 
     /** Starts the threads. */
     public EventLoops(NetworkContext network, int count) {
@@ -28,6 +37,31 @@ public final class EventLoops {
             loops.put(executor, new EventLoopContext(network, (EventLoop) executor));
         }
         loops.values().forEach(EventLoopContext::start);
+        timer = loops.values().iterator().next().eventLoop();
+    }
+
+    /** Binds a port, without accepting connections yet. Throws the operating system's error if that fails. */
+    public Port open(InetSocketAddress address, PortSecurity security, Port.Protocol protocol) {
+        Port port = new Port(this, address, security, protocol);
+        ports.add(port);
+        return port;
+    }
+
+    /** Runs a task after a pause, unless the loops are closed by then. The task must not block. */
+    public void later(Runnable task, long millis) {
+        if (!timer.isShuttingDown()) {
+            var _ = timer.schedule(task, millis, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    /** Runs a task after each pause, until the loops are closed or the task throws. The task must not block. */
+    public void repeat(Runnable task, long pauseMillis) {
+        var _ = timer.scheduleWithFixedDelay(task, pauseMillis, pauseMillis, TimeUnit.MILLISECONDS);
+    }
+
+    /** The metrics of each event loop. */
+    public List<LoopMetrics> metrics() {
+        return loops.values().stream().map(EventLoopContext::metrics).toList();
     }
 
     /** The context of each event loop. */
@@ -47,11 +81,10 @@ public final class EventLoops {
         return Objects.requireNonNull(loops.get(loop), "a connection has a loop of this server");
     }
 
-    /**
-     * Asks the connections to finish their requests in progress, and waits at most the given time. The ports must be
-     * closed already.
-     */
+    /** Stops accepting connections, and waits at most the given time until requests in progress are answered. */
     public void drain(long timeoutNanos) {
+        network.startDraining();
+        ports.forEach(Port::close);
         for (EventLoopContext loop : loops.values()) {
             loop.eventLoop().execute(loop::drain);
         }
@@ -61,7 +94,7 @@ public final class EventLoops {
         }
     }
 
-    /** Closes the remaining connections, and stops the threads. */
+    /** Closes the ports and the remaining connections, and stops the threads. */
     public void close() {
         for (EventLoopContext loop : loops.values()) {
             loop.eventLoop().execute(loop::abort);

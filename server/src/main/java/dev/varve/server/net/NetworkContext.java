@@ -1,7 +1,9 @@
 package dev.varve.server.net;
 
 import dev.varve.server.Timeouts;
+import dev.varve.server.metrics.Gauge;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 
@@ -62,6 +64,23 @@ public final class NetworkContext {
     /** The number of open connections. */
     public int connections() {
         return connections.get();
+    }
+
+    /** The metrics of connections and of their memory. */
+    public List<Gauge> gauges() {
+        return List.of(
+                new Gauge("varve_connections", "Connections that are open.", this::connections),
+                new Gauge(
+                        "varve_request_memory_bytes", "Memory held by requests and large answers.", memory::usedBytes),
+                new Gauge(
+                        "varve_request_memory_limit_bytes",
+                        "Bound of the memory held by requests and large answers.",
+                        memory::capacityBytes),
+                new Gauge(
+                        "varve_requests_waiting_for_memory",
+                        "Requests that wait for memory, either unread in their sockets or before they read a large"
+                                + " value.",
+                        memory::waiting));
     }
 
     int opened() {

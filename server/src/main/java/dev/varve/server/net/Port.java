@@ -37,8 +37,7 @@ public final class Port {
         void serve(EventLoopContext loop, SocketChannel accepted, @Nullable Problem refusal);
     }
 
-    /** Binds the port, without accepting connections yet. Throws the operating system's error if that fails. */
-    public Port(EventLoops loops, InetSocketAddress address, PortSecurity security, Protocol protocol) {
+    Port(EventLoops loops, InetSocketAddress address, PortSecurity security, Protocol protocol) {
         NetworkContext network = loops.network();
         this.loops = loops;
         this.security = security;
@@ -101,9 +100,8 @@ public final class Port {
         channel.config().setAutoRead(true);
     }
 
-    /** Closes the port, and makes all connections refuse new requests. Returns when the port is closed. */
-    public void close() {
-        loops.network().startDraining();
+    /** Closes the port, and returns when it is closed. Its connections stay open. */
+    void close() {
         // Closing the port would reset the connections in its backlog. So they are accepted first, and then refused.
         var _ = channel.eventLoop()
                 .schedule(() -> Sockets.close(channel), ACCEPT_MILLIS_AT_THE_END, TimeUnit.MILLISECONDS);

@@ -1,9 +1,10 @@
 /**
  * The connections of the server, independent of their protocol.
  *
- * <p>{@code EventLoops} run the connections of all {@code Port}s. Each protocol extends two classes: an {@code Intake}
- * reads requests from the socket, one after the other, and a {@code Connection} sends the answers in the order of the
- * requests. An answer that has to wait is queued as a {@code PendingAnswer}.
+ * <p>{@code EventLoops} open all {@code Port}s, run their connections, drain them at shutdown, and provide a timer.
+ * Each protocol extends three classes. A {@code PortContext} gives the connections of a port the {@code Services} of
+ * the store. An {@code Intake} reads requests from the socket, one after the other. A {@code Connection} sends the
+ * answers in the order of the requests. An answer that has to wait is queued as a {@code PendingAnswer}.
  *
  * <p>Limits, and what happens beyond them:
  * <ul>

@@ -5,11 +5,9 @@ import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.Port;
 import dev.varve.server.net.PortSecurity;
+import dev.varve.server.net.Services;
 import dev.varve.service.AccessControl;
-import dev.varve.service.AuditLog;
-import dev.varve.service.KeyValueService;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.admin.ClusterAdmin;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
@@ -22,7 +20,6 @@ public final class RespListener {
 
     private final RespServer server;
     private final Port port;
-    private final PortSecurity security;
 
     /** Binds the port. Commands get {@code LOADING} until {@link #serve} is called. */
     public RespListener(
@@ -33,9 +30,8 @@ public final class RespListener {
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
-        server = new RespServer(loops, limits, version, wallClock, random);
-        this.security = security;
-        port = new Port(loops, address, security, this::connect);
+        server = new RespServer(loops, security, limits, version, wallClock, random);
+        port = loops.open(address, security, this::connect);
         server.setPort(port.address().getPort());
         port.accept();
     }
@@ -44,7 +40,7 @@ public final class RespListener {
         // Clients keep idle connections for hours. So the system finds out whether a silent client is still there.
         accepted.config().setOption(ChannelOption.SO_KEEPALIVE, true);
         RespConnection connection = new RespConnection(server, loop, accepted, refusal);
-        if (!security.takesPlain()) {
+        if (!server.security().takesPlain()) {
             accepted.pipeline().addLast(new TlsRequirement(connection));
         }
         accepted.pipeline().addLast(connection);
@@ -52,21 +48,16 @@ public final class RespListener {
 
     /** Returns whether commands without a login have no rights, whatever the rights of {@code anonymous} are. */
     public boolean requiresSecret() {
-        return security.requiresSecret();
+        return server.security().requiresSecret();
     }
 
     /** Starts to serve a store. */
-    public void serve(KeyValueService keys, ClusterAdmin admin, AccessControl access, AuditLog audit) {
-        server.serve(new RespServer.Services(keys, admin, access, audit));
+    public void serve(Services services, AccessControl access) {
+        server.serve(services, access);
     }
 
     /** The address of the port, with its actual number if the requested number was 0. */
     public InetSocketAddress address() {
         return port.address();
-    }
-
-    /** Stops accepting connections. */
-    public void close() {
-        port.close();
     }
 }

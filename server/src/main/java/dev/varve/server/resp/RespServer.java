@@ -2,12 +2,11 @@ package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
-import dev.varve.service.AccessControl;
-import dev.varve.service.AuditLog;
-import dev.varve.service.KeyValueService;
+import dev.varve.server.net.PortContext;
+import dev.varve.server.net.PortSecurity;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.ClusterStatus;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -16,14 +15,13 @@ import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** The state that all connections of Redis clients share. Thread-safe. */
-final class RespServer {
+final class RespServer extends PortContext {
 
     /** The memory of a command besides its keys and values, for a transaction of many small writes. */
     private static final long ARGUMENTS_BYTES = 1 << 20;
@@ -34,7 +32,6 @@ final class RespServer {
     private static final String KEYSPACE_EVENTS = "notify-keyspace-events";
 
     private final EventLoops loops;
-    private final SizeLimits limits;
     private final String version;
     private final long startSeconds;
     private final InstantSource wallClock;
@@ -54,25 +51,20 @@ final class RespServer {
     private volatile int port;
     private volatile String keyspaceEvents = "";
 
-    /** Null until the store is open. */
-    private volatile @Nullable Services services;
-
-    /** The services that use the store. */
-    record Services(KeyValueService keys, ClusterAdmin admin, AccessControl access, AuditLog audit) {}
-
     /** @param version the version of this program */
-    RespServer(EventLoops loops, SizeLimits limits, String version, InstantSource wallClock, RandomGenerator random) {
+    RespServer(
+            EventLoops loops,
+            PortSecurity security,
+            SizeLimits limits,
+            String version,
+            InstantSource wallClock,
+            RandomGenerator random) {
+        super(limits, security);
         this.loops = loops;
-        this.limits = limits;
         this.version = version;
         this.wallClock = wallClock;
         this.startSeconds = wallClock.instant().getEpochSecond();
         this.random = random;
-    }
-
-    /** Starts to serve a store. */
-    void serve(Services present) {
-        services = present;
     }
 
     void setPort(int number) {
@@ -83,33 +75,10 @@ final class RespServer {
         return port;
     }
 
-    /** Why commands cannot use the store yet, or null. */
-    @Nullable
-    String awaited() {
-        return services == null ? "the store is being opened" : null;
-    }
-
-    private Services services() {
-        return Objects.requireNonNull(services, "there is no store yet");
-    }
-
-    /** Reads and writes keys. The store must be open; see {@link #awaited}. */
-    KeyValueService keys() {
-        return services().keys();
-    }
-
     /** The time on this node, by both clocks. */
     Times now() {
-        Services present = services;
         long wallMicros = ChronoUnit.MICROS.between(Instant.EPOCH, wallClock.instant());
-        return new Times(present == null ? wallMicros : present.keys().clusterMicros(), wallMicros);
-    }
-
-    /** Finds out who sends commands; null until the store is open. */
-    @Nullable
-    AccessControl access() {
-        Services present = services;
-        return present == null ? null : present.access();
+        return new Times(awaited() != null ? wallMicros : keys().clusterMicros(), wallMicros);
     }
 
     /**
@@ -121,17 +90,6 @@ final class RespServer {
         byte[] key = request.key();
         String target = key == null ? "" : new String(key, StandardCharsets.UTF_8);
         services().audit().refused(user, address, request.command(), target, code.code());
-    }
-
-    /** The largest keys, values and writes. */
-    SizeLimits limits() {
-        return limits;
-    }
-
-    /** Returns whether it is not known yet who may do what. */
-    boolean awaitsUsers() {
-        AccessControl access = access();
-        return access == null || access.awaited() != null;
     }
 
     /**
@@ -151,7 +109,7 @@ final class RespServer {
 
     /** The maximum size of a command or a transaction. */
     long commandBytesMax() {
-        return Math.max(limits.writeBytesMax(), limits.valueBytesMax()) + ARGUMENTS_BYTES;
+        return Math.max(limits().writeBytesMax(), limits().valueBytesMax()) + ARGUMENTS_BYTES;
     }
 
     /** The memory that one command, one reply or one transaction may take. */
@@ -190,7 +148,7 @@ final class RespServer {
 
     /** The number of requests that were answered since the start, those of HTTP clients included. */
     long requestsAnswered() {
-        return loops.all().stream().mapToLong(loop -> loop.metrics().answered()).sum();
+        return loops.metrics().stream().mapToLong(LoopMetrics::answered).sum();
     }
 
     String version() {
@@ -203,7 +161,7 @@ final class RespServer {
 
     /** The number of other members that this node reaches. */
     long reachedMembers() {
-        ClusterStatus status = services().admin().status();
+        ClusterStatus status = admin().status();
         return status.members().stream()
                 .filter(member -> member.reachable() && !member.name().equals(status.node()))
                 .count();
@@ -211,7 +169,7 @@ final class RespServer {
 
     /** So many other members have each write that was answered, because they make a majority with one more. */
     int majorityOthers() {
-        return (int) services().admin().status().members().stream()
+        return (int) admin().status().members().stream()
                         .filter(ClusterStatus.Member::voter)
                         .count()
                 / 2;
@@ -219,7 +177,7 @@ final class RespServer {
 
     /** The time of the last write in the last checkpoint of this node, in seconds since 1970. */
     long checkpointSeconds() {
-        return TimeUnit.MICROSECONDS.toSeconds(services().admin().checkpointMicros());
+        return TimeUnit.MICROSECONDS.toSeconds(admin().checkpointMicros());
     }
 
     /** What {@code CONFIG GET} shows. Clients ask for some of these values before they do anything else. */

@@ -47,8 +47,7 @@ class LineProtocolTest {
 
     @BeforeEach
     void open() {
-        port = new Port(
-                loops,
+        port = loops.open(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 PortSecurity.NONE,
                 (loop, accepted, refusal) -> accepted.pipeline().addLast(new LineConnection(loop, accepted, refusal)));
@@ -252,7 +251,6 @@ class LineProtocolTest {
             client.send("later\n");
             Line begun = later.take();
             CompletableFuture<Void> closing = CompletableFuture.runAsync(() -> {
-                port.close();
                 loops.drain(TimeUnit.SECONDS.toNanos(30));
             });
             begun.arrive();

@@ -1,0 +1,184 @@
+package dev.varve.server;
+
+import dev.varve.replication.node.ServedStore;
+import dev.varve.server.http.HttpListener;
+import dev.varve.server.metrics.Gauge;
+import dev.varve.server.metrics.LogSyncMetrics;
+import dev.varve.server.metrics.MetricsPage;
+import dev.varve.server.net.EventLoops;
+import dev.varve.server.net.NetworkContext;
+import dev.varve.server.net.PortSecurity;
+import dev.varve.server.net.RequestMemory;
+import dev.varve.server.net.Services;
+import dev.varve.server.resp.RespListener;
+import dev.varve.service.AccessControl;
+import dev.varve.service.AuditLog;
+import dev.varve.service.KeyValueService;
+import dev.varve.service.ReadPool;
+import dev.varve.service.SizeLimits;
+import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.UserAdmin;
+import dev.varve.service.watch.Watches;
+import dev.varve.storage.io.Environment;
+import io.netty.handler.ssl.SslContext;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Assembles the ports for clients, HTTP and Redis, and the services behind them. */
+final class ClientPorts {
+
+    /** Interval of the checks whether the audit log needs a line about refusals. */
+    private static final long AUDIT_MILLIS = 10_000;
+
+    private final ServerOptions options;
+    private final Environment environment;
+    private final ReadPool pool;
+    private final EventLoops loops;
+    private final HttpListener http;
+    private final @Nullable RespListener resp;
+
+    /** Null until the store is open. */
+    private volatile @Nullable Services services;
+
+    /**
+     * Binds the ports, before there is a store.
+     *
+     * @param tls the TLS settings of new connections; null if the server has no certificate
+     * @throws StartupException if a port cannot be opened. All ports are then closed again
+     */
+    ClientPorts(ServerOptions options, Environment environment, ReadPool pool, @Nullable Supplier<SslContext> tls) {
+        this.options = options;
+        this.environment = environment;
+        this.pool = pool;
+        SizeLimits limits = SizeLimits.of(options.store());
+        NetworkContext network = new NetworkContext(
+                options.timeouts(),
+                new RequestMemory(options.requestMemoryBytes(), HttpListener.bodyBytesMax(limits)),
+                options.maxConnections(),
+                environment.ticker()::nanos,
+                environment.wallClock());
+        loops = new EventLoops(network, options.eventLoops());
+        try {
+            http = bind(
+                    "--http",
+                    options.httpHost(),
+                    options.httpPort(),
+                    address -> new HttpListener(
+                            loops, address, security(address, tls), limits, options, pool, environment.wallClock()));
+            ClusterSettings.Address redis = options.resp();
+            resp = redis == null
+                    ? null
+                    : bind(
+                            "--resp",
+                            redis.host(),
+                            redis.port(),
+                            address -> new RespListener(
+                                    loops,
+                                    address,
+                                    security(address, tls),
+                                    limits,
+                                    version(),
+                                    environment.wallClock(),
+                                    environment.random()));
+        } catch (Throwable e) {
+            loops.close();
+            throw e;
+        }
+    }
+
+    private <T> T bind(String option, String host, int port, Function<InetSocketAddress, T> listener) {
+        InetSocketAddress address = StartupChecks.clientAddress(options, option, host, port);
+        try {
+            return listener.apply(address);
+        } catch (Throwable e) {
+            throw StartupChecks.portFailure(option, host + ":" + port, e);
+        }
+    }
+
+    private PortSecurity security(InetSocketAddress address, @Nullable Supplier<SslContext> tls) {
+        boolean takesPlain = tls == null || options.insecure();
+        return new PortSecurity(
+                tls, takesPlain, !takesPlain && !address.getAddress().isLoopbackAddress());
+    }
+
+    private static String version() {
+        return Objects.requireNonNullElse(ClientPorts.class.getPackage().getImplementationVersion(), "unpackaged");
+    }
+
+    /**
+     * Starts serving a store on all ports. Must be called only once.
+     *
+     * @param more metrics besides those of the ports and the store
+     */
+    void serve(ServedStore served, @Nullable String adminSecret, List<Gauge> more) {
+        LogSyncMetrics syncs = new LogSyncMetrics();
+        served.addListener(syncs);
+        Watches watches = new Watches(served, pool);
+        AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
+        Services present = new Services(
+                new KeyValueService(served, pool),
+                watches,
+                new ClusterAdmin(served, audit),
+                new UserAdmin(served, audit, environment.random()),
+                audit,
+                new MetricsPage(served, syncs, loops.metrics(), gauges(watches, more)));
+        services = present;
+        boolean closed = options.closedWithoutUsers();
+        http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));
+        if (resp != null) {
+            resp.serve(present, new AccessControl(served, audit, adminSecret, resp.requiresSecret(), closed));
+        }
+        loops.repeat(audit::writeDue, AUDIT_MILLIS);
+        ServerOptions.FirstAdministrator first = options.firstAdministrator();
+        if (first != null) {
+            new FirstUser(first, served, present.users(), loops, environment.ticker()).create();
+        }
+    }
+
+    private List<Gauge> gauges(Watches watches, List<Gauge> more) {
+        List<Gauge> gauges = new ArrayList<>();
+        gauges.add(new Gauge(
+                "varve_disk_free_bytes",
+                "Bytes that the server can still write to the disk of its data.",
+                () -> options.data().toFile().getUsableSpace()));
+        gauges.addAll(loops.network().gauges());
+        gauges.add(new Gauge(
+                "varve_reads_queued", "Cold reads, ranges and large batches that wait for a thread.", pool::queued));
+        gauges.addAll(more);
+        gauges.add(new Gauge("varve_watches", "Watches that are open.", watches::count));
+        gauges.add(new Gauge(
+                "varve_watches_behind",
+                "Open watches that read the log by themselves, because their clients are slow or have just begun.",
+                watches::behind));
+        return gauges;
+    }
+
+    /** The threads and the timer of the ports. */
+    EventLoops loops() {
+        return loops;
+    }
+
+    HttpListener http() {
+        return http;
+    }
+
+    /** The port for Redis clients, or null. */
+    @Nullable
+    RespListener resp() {
+        return resp;
+    }
+
+    /** Closes the ports with their remaining connections, and then the services. */
+    void close() {
+        loops.close();
+        Services present = services;
+        if (present != null) {
+            present.close();
+        }
+    }
+}

@@ -1,0 +1,24 @@
+package dev.varve.server.net;
+
+import dev.varve.server.metrics.MetricsPage;
+import dev.varve.service.AuditLog;
+import dev.varve.service.KeyValueService;
+import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.UserAdmin;
+import dev.varve.service.watch.Watches;
+
+/** The services of an open store, which all ports share. */
+public record Services(
+        KeyValueService keys,
+        Watches watches,
+        ClusterAdmin admin,
+        UserAdmin users,
+        AuditLog audit,
+        MetricsPage metrics) {
+
+    /** Ends the watches and the audit log. Called when all connections are closed. */
+    public void close() {
+        watches.close();
+        audit.close();
+    }
+}
