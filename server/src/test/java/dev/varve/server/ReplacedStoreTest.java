@@ -25,6 +25,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,7 +41,16 @@ class ReplacedStoreTest {
 
     private static final int MIB = 1 << 20;
 
-    private static ClientPorts serve(ServerOptions options, ServedStore served, ExecutorService reads) {
+    private final List<ServedStore> opened = new ArrayList<>();
+
+    /** Stops the threads of the served stores, which later tests would take for a leak. */
+    @AfterEach
+    void closeStores() {
+        opened.forEach(ServedStore::close);
+    }
+
+    private ClientPorts serve(ServerOptions options, ServedStore served, ExecutorService reads) {
+        opened.add(served);
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
         ClientPorts ports = new ClientPorts(options, Environment.system(), pool, null);
         ports.serve(served, null, List.of());

@@ -32,7 +32,7 @@ public final class HttpListener {
 
     private final ServerOptions options;
     private final ServerContext server;
-    private final Map<EventLoopContext, AnswerWriter> answers = new HashMap<>();
+    private final Map<EventLoopContext, HeadWriter> heads = new HashMap<>();
     private final Port port;
     private final CompletableFuture<Void> accepting = new CompletableFuture<>();
 
@@ -59,9 +59,9 @@ public final class HttpListener {
         listened = address;
         server = new ServerContext(limits, reads, loops.network(), security);
         for (EventLoopContext loop : loops.all()) {
-            AnswerWriter writer = new AnswerWriter(null, 0, asked -> asked);
+            HeadWriter writer = new HeadWriter();
             writer.setTime(wallClock.millis());
-            answers.put(loop, writer);
+            heads.put(loop, writer);
             loop.beforeAnswers(() -> {
                 writer.setTime(wallClock.millis());
                 writer.setLeader(server.leader());
@@ -78,8 +78,8 @@ public final class HttpListener {
     }
 
     private void serve(EventLoopContext loop, SocketChannel accepted, @Nullable Problem refusal) {
-        AnswerWriter writer = Objects.requireNonNull(answers.get(loop), "each loop has a writer");
-        HttpConnection connection = new HttpConnection(server, writer, loop, accepted, refusal);
+        HeadWriter writer = Objects.requireNonNull(heads.get(loop), "each loop has a writer");
+        HttpConnection connection = new HttpConnection(server, new AnswerWriter(writer), loop, accepted, refusal);
         accepted.pipeline().addLast(connection.reader().decoder(), connection);
     }
 
@@ -118,8 +118,8 @@ public final class HttpListener {
         accept();
     }
 
-    private void onEachLoop(Consumer<AnswerWriter> change) {
-        answers.forEach((loop, writer) ->
+    private void onEachLoop(Consumer<HeadWriter> change) {
+        heads.forEach((loop, writer) ->
                 loop.eventLoop().submit(() -> change.accept(writer)).syncUninterruptibly());
     }
 

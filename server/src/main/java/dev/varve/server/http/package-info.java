@@ -9,7 +9,8 @@
  * <p>A handler calls {@link dev.varve.service}, which defines what a client can ask. A <em>write</em> becomes an
  * {@code Exchange}, which receives the outcome when the write is on the disk. The {@code KeyHandler} answers a
  * <em>read</em> immediately if the value is in memory. It answers a <em>range</em> through an {@code AnswerStream},
- * which produces the next piece when the client has received the last one. {@code AnswerWriter} encodes answers.
+ * which produces the next piece when the client has received the last one. {@code AnswerWriter} chooses the status
+ * and the headers of each answer, and {@code HeadWriter} encodes them.
  *
  * <p><b>A new route</b> is one entry in a list of endpoints, with a parser that returns its handler:
  *

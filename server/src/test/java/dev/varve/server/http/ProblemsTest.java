@@ -54,7 +54,7 @@ class ProblemsTest {
     @ParameterizedTest
     @EnumSource
     void eachErrorCanBeAnswered(ErrorCode code) {
-        AnswerWriter answers = new AnswerWriter(null, 1, asked -> asked);
+        AnswerWriter answers = new AnswerWriter(new HeadWriter());
         Request request = Request.refused(null, 0, true, null);
         ByteBuf answer = answers.problem(
                 UnpooledByteBufAllocator.DEFAULT, request, false, new Problem(code, "Something is wrong.", "Wait."), 0);
