@@ -21,6 +21,7 @@
     <module>protocol</module>
     <module>commands</module>
     <module>embedded</module>
+    <module>backup</module>
     <module>replication</module>
     <module>service</module>
     <module>server</module>
@@ -98,6 +99,11 @@
       <dependency>
         <groupId>dev.varve</groupId>
         <artifactId>varve-embedded</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-backup</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -4,6 +4,7 @@ module dev.varve.cli {
     requires HdrHistogram;
     requires ch.qos.logback.classic;
     requires ch.qos.logback.core;
+    requires dev.varve.backup;
     requires dev.varve.client;
     requires dev.varve.protocol;
     requires dev.varve.server;
@@ -29,6 +30,8 @@ module dev.varve.cli {
             dev.varve.cli.server.LogConfiguration;
 
     opens dev.varve.cli to
+            info.picocli;
+    opens dev.varve.cli.backup to
             info.picocli;
     opens dev.varve.cli.bench to
             info.picocli;

@@ -12,6 +12,7 @@ module dev.varve.storage {
 
     exports dev.varve.storage;
     exports dev.varve.storage.io to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.commands,
@@ -21,6 +22,7 @@ module dev.varve.storage {
             dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.format to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.commands,
@@ -29,6 +31,7 @@ module dev.varve.storage {
             dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.log to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.commands,
@@ -37,22 +40,26 @@ module dev.varve.storage {
     exports dev.varve.storage.compaction to
             dev.varve.testkit;
     exports dev.varve.storage.index to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
             dev.varve.testkit;
     exports dev.varve.storage.manifest to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.replication,
             dev.varve.testkit;
     exports dev.varve.storage.files to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
             dev.varve.testkit;
     exports dev.varve.storage.versions to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
@@ -61,6 +68,7 @@ module dev.varve.storage {
             dev.varve.replication,
             dev.varve.testkit;
     exports dev.varve.storage.engine to
+            dev.varve.backup,
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,

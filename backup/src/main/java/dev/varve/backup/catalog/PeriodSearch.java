@@ -1,0 +1,147 @@
+package dev.varve.backup.catalog;
+
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.repository.OpenRepository;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Joins backups and pieces to periods, in one pass over the names of each timeline. */
+final class PeriodSearch {
+
+    private static final Comparator<Backup> BY_INDEX = Comparator.comparingLong(
+                    (Backup backup) -> backup.checkpoint().index())
+            .thenComparing(Backup::name);
+
+    private final OpenRepository repository;
+    private final Set<String> without;
+    private final List<DamagedObjectException> damage;
+    private final List<Period> periods = new ArrayList<>();
+
+    /** The pieces since the last gap. */
+    private final List<PieceGroup> groups = new ArrayList<>();
+
+    /** The backups that lie on these pieces. */
+    private final List<Backup> joined = new ArrayList<>();
+
+    private PeriodSearch(OpenRepository repository, Set<String> without, List<DamagedObjectException> damage) {
+        this.repository = repository;
+        this.without = without;
+        this.damage = damage;
+    }
+
+    /**
+     * Returns the periods, ordered by their end.
+     *
+     * @param without objects to ignore
+     * @param damage receives the damaged pieces
+     */
+    static List<Period> find(
+            OpenRepository repository, List<Backup> backups, Set<String> without, List<DamagedObjectException> damage)
+            throws IOException {
+        PeriodSearch search = new PeriodSearch(repository, without, damage);
+        // Newest first. After a server was reset to an old copy, the first backup can lie on the old timeline, too. It
+        // belongs to the new timeline, which has the writes that followed it.
+        Set<Backup> free = new LinkedHashSet<>(backups);
+        for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
+            int known = search.periods.size();
+            search.scan(timeline, free);
+            search.periods
+                    .subList(known, search.periods.size())
+                    .forEach(p -> p.backups().forEach(free::remove));
+        }
+        Map<List<Object>, List<Backup>> sameState = free.stream()
+                .collect(Collectors.groupingBy(
+                        backup -> List.of(backup.incarnation(), backup.checkpoint()),
+                        LinkedHashMap::new,
+                        Collectors.toList()));
+        sameState.values().forEach(same -> search.periods.add(new Period(same, List.of())));
+        search.periods.sort(Comparator.comparing(Period::to).thenComparingLong(Period::lastIndex));
+        return search.periods;
+    }
+
+    private void scan(Timeline timeline, Set<Backup> backups) throws IOException {
+        Deque<Backup> ahead = backups.stream()
+                .filter(backup -> backup.incarnation() == timeline.name().incarnation())
+                .sorted(BY_INDEX)
+                .collect(Collectors.toCollection(ArrayDeque::new));
+        for (long group : timeline.groups()) {
+            for (StoredPiece piece : timeline.pieces(group)) {
+                if ((without.isEmpty() || !without.contains(piece.name().object())) && add(piece)) {
+                    join(piece.name(), ahead);
+                }
+            }
+        }
+        endPeriod();
+    }
+
+    /** Returns false if the piece only repeats entries. */
+    private boolean add(StoredPiece piece) {
+        PieceName name = piece.name();
+        if (!groups.isEmpty()) {
+            PieceGroup last = groups.getLast();
+            if (name.lastIndex() <= last.last().lastIndex()) {
+                return false;
+            }
+            if (name.firstIndex() > last.last().lastIndex() + 1) {
+                endPeriod();
+            } else if (name.group() == last.last().group()) {
+                groups.set(
+                        groups.size() - 1,
+                        new PieceGroup(
+                                last.firstIndex(), name, last.count() + 1, last.sizeBytes() + piece.sizeBytes()));
+                return true;
+            }
+        }
+        groups.add(new PieceGroup(name.firstIndex(), name, 1, piece.sizeBytes()));
+        return true;
+    }
+
+    /** Takes the backups up to the end of a piece from the queue, and keeps those that the piece continues. */
+    private void join(PieceName name, Deque<Backup> ahead) throws IOException {
+        Piece piece = null;
+        while (!ahead.isEmpty() && ahead.getFirst().checkpoint().index() <= name.lastIndex()) {
+            Backup backup = ahead.removeFirst();
+            EntryMark checkpoint = backup.checkpoint();
+            if (checkpoint.index() < name.firstIndex() - 1) {
+                continue;
+            }
+            try {
+                piece = piece == null ? repository.piece(name) : piece;
+            } catch (DamagedObjectException e) {
+                if (!e.isMissing()
+                        && damage.stream().noneMatch(known -> known.object().equals(e.object()))) {
+                    damage.add(e);
+                }
+                if (checkpoint.index() == name.lastIndex()) { // The next piece has the same mark.
+                    ahead.addFirst(backup);
+                    return;
+                }
+                continue;
+            }
+            if (piece.mark(checkpoint.index()).matches(checkpoint)) {
+                joined.add(backup);
+            }
+        }
+    }
+
+    private void endPeriod() {
+        if (!joined.isEmpty()) {
+            periods.add(new Period(joined, groups));
+        }
+        joined.clear();
+        groups.clear();
+    }
+}

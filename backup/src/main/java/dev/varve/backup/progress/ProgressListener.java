@@ -1,0 +1,28 @@
+package dev.varve.backup.progress;
+
+/** Is told how far long work has come. Implementations are thread-safe. */
+public interface ProgressListener {
+
+    /** Ignores all progress. */
+    ProgressListener NONE = new ProgressListener() {};
+
+    /** What a task counts. */
+    enum Unit {
+        BYTES,
+        ITEMS
+    }
+
+    /**
+     * Begins a task, and ends the previous one.
+     *
+     * @param task a few words, such as "Copying files"
+     * @param total the amount of work, or -1 if it is unknown
+     */
+    default void begin(String task, long total, Unit unit) {}
+
+    /** Adds to the finished work of the current task. */
+    default void advance(long amount) {}
+
+    /** Reports an event that the operator should know, as a sentence. */
+    default void note(String message) {}
+}

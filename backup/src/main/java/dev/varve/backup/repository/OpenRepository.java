@@ -1,0 +1,245 @@
+package dev.varve.backup.repository;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.Description;
+import dev.varve.backup.format.Marker;
+import dev.varve.backup.format.ObjectInput;
+import dev.varve.backup.format.ObjectOutput;
+import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
+import dev.varve.storage.format.UnsupportedVersionException;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.FilterOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** A repository whose format and key have been checked. Reads and writes the contents of its objects. Thread-safe. */
+public final class OpenRepository {
+
+    private final Repository repository;
+    private final String id;
+    private final @Nullable ObjectCipher cipher;
+
+    private OpenRepository(Repository repository, String id, @Nullable ObjectCipher cipher) {
+        this.repository = repository;
+        this.id = id;
+        this.cipher = cipher;
+    }
+
+    /**
+     * Opens an existing repository. Writes nothing.
+     *
+     * @param cipher null if the user has given no key
+     * @throws BackupException if there is no repository, or the key is wrong, missing or needless
+     * @throws UnsupportedVersionException if the repository has a newer format
+     */
+    public static OpenRepository open(Repository repository, @Nullable ObjectCipher cipher) throws IOException {
+        OpenRepository open = find(repository, cipher);
+        if (open == null) {
+            throw new BackupException("There is no repository in " + repository.location()
+                    + ". Check the location, or make the first backup with 'varve backup create'.");
+        }
+        return open;
+    }
+
+    /** Like {@link #open}, but returns null if there is no repository yet. */
+    public static @Nullable OpenRepository find(Repository repository, @Nullable ObjectCipher cipher)
+            throws IOException {
+        Marker marker;
+        try (InputStream in = new ObjectInput(Marker.OBJECT, repository.get(Marker.OBJECT))) {
+            marker = Marker.read(in);
+        } catch (NoSuchFileException e) {
+            if (repository.list(BackupName.FOLDER).stream().anyMatch(o -> BackupName.parse(o.simpleName()) != null)) {
+                throw new BackupException(repository.location() + " has backups, but the object " + Marker.OBJECT
+                        + " is missing. Copy it back from another copy of this repository.");
+            }
+            return null;
+        }
+        OpenRepository open = new OpenRepository(repository, marker.id(), cipher);
+        open.checkKey(marker);
+        return open;
+    }
+
+    /**
+     * Checks that a new repository can be made here. Writes nothing.
+     *
+     * @throws BackupException if the place has other contents
+     */
+    public static void requireEmpty(Repository repository) throws IOException {
+        List<String> names = new ArrayList<>(repository.folders(""));
+        repository.list("").forEach(object -> names.add(object.name()));
+        // File systems and file managers make such entries in an empty directory. The others are of a second command.
+        names.removeIf(name -> name.startsWith(".") || name.equals("lost+found"));
+        if (!names.isEmpty() && !names.contains(Marker.OBJECT)) {
+            throw new BackupException(repository.location()
+                    + " is not a repository, and is not empty. Name an empty or new directory or prefix.");
+        }
+    }
+
+    /** Opens a repository, or makes a new one in an empty place. A new one is encrypted if there is a cipher. */
+    public static OpenRepository openOrCreate(
+            Repository repository, @Nullable ObjectCipher cipher, RandomGenerator random) throws IOException {
+        OpenRepository existing = find(repository, cipher);
+        if (existing != null) {
+            return existing;
+        }
+        requireEmpty(repository);
+        String id =
+                HexFormat.of().toHexDigits(random.nextLong()) + HexFormat.of().toHexDigits(random.nextLong());
+        ByteArrayOutputStream keyCheck = new ByteArrayOutputStream();
+        if (cipher != null) {
+            cipher.encrypt(keyCheck, associatedData(id, Marker.OBJECT)).close();
+        }
+        Marker marker = new Marker(id, Base64.getEncoder().encodeToString(keyCheck.toByteArray()));
+        repository.put(Marker.OBJECT, out -> encode(Marker.OBJECT, marker::writeTo, out));
+        return open(repository, cipher);
+    }
+
+    private void checkKey(Marker marker) throws IOException {
+        String subject = "The repository " + repository.location();
+        if (cipher == null) {
+            if (marker.isEncrypted()) {
+                throw new BackupException(subject + " is encrypted. Give its key with --encryption-key-file.");
+            }
+            return;
+        }
+        if (!marker.isEncrypted()) {
+            throw new BackupException(subject
+                    + " is not encrypted. Leave out --encryption-key-file, or use a new repository for the key.");
+        }
+        try {
+            InputStream check = new ByteArrayInputStream(Base64.getDecoder().decode(marker.keyCheck()));
+            try (InputStream plain = cipher.decrypt(Marker.OBJECT, check, associatedData(id, Marker.OBJECT))) {
+                plain.transferTo(OutputStream.nullOutputStream());
+            }
+        } catch (DamagedObjectException | IllegalArgumentException e) {
+            throw new BackupException(subject + " is encrypted with another key. Check --encryption-key-file.", e);
+        }
+    }
+
+    private static byte[] associatedData(String id, String name) {
+        return (id + "/" + name).getBytes(UTF_8);
+    }
+
+    /** The stored objects, for listing and deleting. */
+    public Repository objects() {
+        return repository;
+    }
+
+    /** The random id of the repository. */
+    public String id() {
+        return id;
+    }
+
+    public boolean isEncrypted() {
+        return cipher != null;
+    }
+
+    /** Stores an object: compressed, with checksums, and encrypted if the repository is. */
+    public void write(String name, Repository.Contents contents) throws IOException {
+        repository.put(name, out -> {
+            if (cipher == null) {
+                encode(name, contents, out);
+                return;
+            }
+            try (OutputStream encrypting = cipher.encrypt(new Unclosed(out), associatedData(id, name))) {
+                encode(name, contents, encrypting);
+            }
+        });
+    }
+
+    private static void encode(String name, Repository.Contents contents, OutputStream out) throws IOException {
+        ObjectOutput object = new ObjectOutput(name, out);
+        contents.writeTo(object);
+        object.finish();
+    }
+
+    /**
+     * Opens the contents of an object. They are proved to be right only when the stream has ended.
+     *
+     * @throws DamagedObjectException from this method or a read, if the object is missing or damaged
+     */
+    public InputStream read(String name) throws IOException {
+        InputStream stored;
+        try {
+            stored = repository.get(name);
+        } catch (NoSuchFileException e) {
+            throw DamagedObjectException.missing(name);
+        }
+        try {
+            return new ObjectInput(
+                    name, cipher == null ? stored : cipher.decrypt(name, stored, associatedData(id, name)));
+        } catch (IOException | RuntimeException e) {
+            stored.close();
+            throw e;
+        }
+    }
+
+    /** Lists the names of the backups, oldest first. */
+    public List<BackupName> backupNames() throws IOException {
+        return repository.list(BackupName.FOLDER).stream()
+                .map(object -> BackupName.parse(object.simpleName()))
+                .filter(Objects::nonNull)
+                .sorted()
+                .toList();
+    }
+
+    /** Lists the stored files with their stored sizes in bytes. */
+    public Map<BackupFile, Long> files() throws IOException {
+        Map<BackupFile, Long> files = new HashMap<>();
+        for (Repository.Listed object : repository.list(BackupFile.FOLDER)) {
+            BackupFile file = BackupFile.parse(object.name());
+            if (file != null) {
+                files.put(file, object.sizeBytes());
+            }
+        }
+        return files;
+    }
+
+    /** Reads and checks the description of a backup. */
+    public Description description(BackupName name) throws IOException {
+        try (InputStream in = read(name.object())) {
+            return Description.read(name, in);
+        }
+    }
+
+    /** Reads and checks a piece of the log archive. */
+    public Piece piece(PieceName name) throws IOException {
+        try (InputStream in = read(name.object())) {
+            return Piece.read(name, in);
+        }
+    }
+
+    /** Keeps a cipher from closing the repository's stream. */
+    private static final class Unclosed extends FilterOutputStream {
+
+        Unclosed(OutputStream out) {
+            super(out);
+        }
+
+        @Override
+        public void write(byte[] source, int from, int count) throws IOException {
+            out.write(source, from, count);
+        }
+
+        @Override
+        public void close() {}
+    }
+}

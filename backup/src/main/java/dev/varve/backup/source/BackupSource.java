@@ -1,0 +1,36 @@
+package dev.varve.backup.source;
+
+import dev.varve.backup.format.BackupException;
+import java.io.Closeable;
+import java.io.IOException;
+
+/**
+ * One node or store from which backups are taken. Thread-safe: {@code backup run} archives the log during a backup.
+ *
+ * <p>Methods throw {@link UnavailableException} if a later attempt or another node may succeed, and
+ * {@link BackupException} if the operator must act, as when a right is missing.
+ */
+public interface BackupSource extends Closeable {
+
+    /** Returns the URL or directory, for messages and descriptions. It has no credentials. */
+    String address();
+
+    /** Makes a fresh checkpoint, and keeps its files until the hold is closed. */
+    Hold hold() throws IOException;
+
+    /**
+     * Returns about 8 MiB of the entries after an index. Only the leader answers.
+     *
+     * @param afterIndex index of the last entry that the caller has; 0 if it has none
+     * @throws LogGoneException if the log no longer has these entries
+     */
+    default LogAnswer log(long afterIndex) throws IOException {
+        throw new BackupException(address() + " has no log to archive. Use a running server.");
+    }
+
+    /** Tells the node how far backups have come, for its metrics. */
+    default void report(BackupStatus status) throws IOException {}
+
+    @Override
+    default void close() throws IOException {}
+}
