@@ -54,7 +54,18 @@ final class Rules {
                     "engine",
                     ""),
             "replication",
-            List.of("tls", "messages", "transport", "raft", "group", "users", "members", "transfer", "repair", "node"));
+            List.of(
+                    "tls",
+                    "messages",
+                    "transport",
+                    "raft",
+                    "group",
+                    "users",
+                    "members",
+                    "scans",
+                    "transfer",
+                    "repair",
+                    "node"));
 
     /** The adapter between the engine and the machine. */
     private static final String ADAPTER = "dev.varve.storage.io..";

@@ -47,7 +47,7 @@ public final class LeaderTransfer {
     private final ReplicaNode replica;
     private final Store store;
     private final PeerStatusTable statuses;
-    private final JoinProtocol joining;
+    private final KnownMembers known;
     private final RaftTransport transport;
     private final Executor blocking;
     private final Ticker ticker;
@@ -71,7 +71,7 @@ public final class LeaderTransfer {
             ReplicaNode replica,
             Store store,
             PeerStatusTable statuses,
-            JoinProtocol joining,
+            KnownMembers known,
             RaftTransport transport,
             LogSpace space,
             SyncLatency syncs,
@@ -80,7 +80,7 @@ public final class LeaderTransfer {
         this.replica = replica;
         this.store = store;
         this.statuses = statuses;
-        this.joining = joining;
+        this.known = known;
         this.transport = transport;
         this.syncs = syncs;
         this.blocking = blocking;
@@ -100,7 +100,7 @@ public final class LeaderTransfer {
         }
         try {
             space.look();
-            RaftConfiguration members = joining.members();
+            RaftConfiguration members = known.members();
             boolean leads = replica.leadingTerm() != 0 && !replica.waitsForSpace();
             if (leads) {
                 absences.look(statuses.unreachable(members), ticker.nanos());
@@ -167,7 +167,7 @@ public final class LeaderTransfer {
     }
 
     private boolean othersAreGone() {
-        return joining.members().voters().stream()
+        return known.members().voters().stream()
                 .map(MessageIds::node)
                 .allMatch(node -> node.equals(transport.identity().node()) || statuses.isGone(node));
     }
@@ -178,7 +178,7 @@ public final class LeaderTransfer {
      */
     @Nullable
     StoreException toAny() {
-        return replica.changes().transfer(statuses.successor(joining.members().voters()));
+        return replica.changes().transfer(statuses.successor(known.members().voters()));
     }
 
     private synchronized void awaitOther(long timeoutMillis) {

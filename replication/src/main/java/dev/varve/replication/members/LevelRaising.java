@@ -36,7 +36,8 @@ public final class LevelRaising {
     private static final long PAUSE_MILLIS = 100;
 
     private final RaftTransport transport;
-    private final JoinProtocol joining;
+    private final KnownMembers known;
+    private final JoinAdmission admission;
     private final IntSupplier level;
     private final int highest;
     private final Supplier<@Nullable String> leader;
@@ -55,13 +56,15 @@ public final class LevelRaising {
      */
     public LevelRaising(
             RaftTransport transport,
-            JoinProtocol joining,
+            KnownMembers known,
+            JoinAdmission admission,
             IntSupplier level,
             int highest,
             Supplier<@Nullable String> leader,
             Row row) {
         this.transport = transport;
-        this.joining = joining;
+        this.known = known;
+        this.admission = admission;
         this.level = level;
         this.highest = highest;
         this.leader = leader;
@@ -146,7 +149,7 @@ public final class LevelRaising {
     }
 
     private void raise(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
-        if (!joining.pause()) {
+        if (!admission.pause()) {
             if (timeoutMillis > PAUSE_MILLIS) {
                 transport.scheduleOnWorker(() -> require(wanted, timeoutMillis - PAUSE_MILLIS, callback), PAUSE_MILLIS);
                 return;
@@ -155,8 +158,8 @@ public final class LevelRaising {
                     Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written"));
             return;
         }
-        Set<String> members = new TreeSet<>(joining.members().voters());
-        members.addAll(joining.members().learners());
+        Set<String> members = new TreeSet<>(known.members().voters());
+        members.addAll(known.members().learners());
         Set<String> unable = new ConcurrentSkipListSet<>();
         AtomicReference<@Nullable StoreException> forbidden = new AtomicReference<>();
         AtomicInteger open = new AtomicInteger(1 + members.size());
@@ -206,7 +209,7 @@ public final class LevelRaising {
             @Nullable StoreException forbidden,
             Consumer<@Nullable StoreException> callback) {
         Consumer<@Nullable StoreException> done = failure -> {
-            joining.resume();
+            admission.resume();
             callback.accept(failure);
         };
         if (unable.isEmpty()) {

@@ -38,7 +38,7 @@ public final class MemberAddresses {
     /** True while the row is being written. */
     private final AtomicBoolean writing = new AtomicBoolean();
 
-    private volatile RaftConfiguration members = JoinProtocol.NONE;
+    private volatile RaftConfiguration members = KnownMembers.NONE;
     private volatile boolean closed;
 
     /** The row as last read. Owned by {@link #look}, which runs on one thread at a time. */
@@ -98,7 +98,7 @@ public final class MemberAddresses {
      * @param address {@code HOST:PORT}, or empty if the node does not know it
      */
     public void heard(String node, String member, String address) {
-        String present = JoinProtocol.member(members, node);
+        String present = KnownMembers.member(members, node);
         // A second process with the name of a member must not attract that member's messages.
         if (!address.isEmpty() && (present == null || member.isEmpty() || member.equals(present))) {
             book.learn(node, address, blocking);

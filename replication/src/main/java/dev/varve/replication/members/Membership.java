@@ -43,7 +43,7 @@ public final class Membership {
     private final LeaderTransfer leaderTransfer;
     private final Supplier<@Nullable String> leader;
     private final RaftTransport transport;
-    private final JoinProtocol joining;
+    private final KnownMembers known;
     private final MemberRegister register;
     private final Users users;
 
@@ -59,14 +59,14 @@ public final class Membership {
             LeaderTransfer leaderTransfer,
             Supplier<@Nullable String> leader,
             RaftTransport transport,
-            JoinProtocol joining,
+            KnownMembers known,
             MemberRegister register,
             Users users) {
         this.replica = replica;
         this.leaderTransfer = leaderTransfer;
         this.leader = leader;
         this.transport = transport;
-        this.joining = joining;
+        this.known = known;
         this.register = register;
         this.users = users;
         transport.handle(MessageIds.CHANGE, this::asked);
@@ -239,7 +239,7 @@ public final class Membership {
     /** Returns the members, with a change that was just made, even if this node's own disk is slow to store it. */
     private RaftConfiguration members() {
         RaftConfiguration leading = replica.changes().members();
-        return leading == null ? joining.members() : leading;
+        return leading == null ? known.members() : leading;
     }
 
     private void makeChange(MemberChange change, String node, Consumer<@Nullable StoreException> done) {
@@ -255,11 +255,11 @@ public final class Membership {
 
     /** Completes a change. If it failed and the node is still a member, registers the node's actual standing again. */
     private void complete(String node, @Nullable StoreException trouble, Consumer<@Nullable StoreException> done) {
-        if (trouble == null || trouble.kind() == Kind.OUTCOME_UNKNOWN || JoinProtocol.member(members(), node) == null) {
+        if (trouble == null || trouble.kind() == Kind.OUTCOME_UNKNOWN || KnownMembers.member(members(), node) == null) {
             done.accept(trouble);
             return;
         }
-        boolean votes = JoinProtocol.member(members().voters(), node) != null;
+        boolean votes = KnownMembers.member(members().voters(), node) != null;
         register.set(
                 node,
                 votes ? MemberRegister.Standing.VOTER : MemberRegister.Standing.LEARNER,
@@ -276,18 +276,18 @@ public final class Membership {
     private boolean isDone(MemberChange change, String node) {
         MemberRegister.Standing standing = register.standingNow(node);
         return switch (change) {
-            case REMOVE -> standing == MemberRegister.Standing.REMOVED && JoinProtocol.member(members(), node) == null;
+            case REMOVE -> standing == MemberRegister.Standing.REMOVED && KnownMembers.member(members(), node) == null;
             case PROMOTE ->
                 standing == MemberRegister.Standing.VOTER
-                        && JoinProtocol.member(members().learners(), node) == null;
+                        && KnownMembers.member(members().learners(), node) == null;
             case ADD, ADD_LEARNER, TRANSFER -> false;
         };
     }
 
     /** Returns why a change makes no sense, or null. */
     private @Nullable String trouble(MemberChange change, String node) {
-        boolean votes = JoinProtocol.member(members().voters(), node) != null;
-        boolean learns = JoinProtocol.member(members().learners(), node) != null;
+        boolean votes = KnownMembers.member(members().voters(), node) != null;
+        boolean learns = KnownMembers.member(members().learners(), node) != null;
         return switch (change) {
             case ADD ->
                 learns ? "'" + node + "' is a learner; run 'varve cluster promote " + node + "' to let it vote" : null;
@@ -317,11 +317,11 @@ public final class Membership {
      */
     private boolean isTakenOut(String node) {
         RaftConfiguration leading = replica.changes().members();
-        return leading != null && JoinProtocol.member(leading, node) == null;
+        return leading != null && KnownMembers.member(leading, node) == null;
     }
 
     private void changeMembers(MemberChange change, String node, Consumer<@Nullable StoreException> done) {
-        String learner = JoinProtocol.member(members().learners(), node);
+        String learner = KnownMembers.member(members().learners(), node);
         if (change == MemberChange.PROMOTE && learner != null) {
             replica.changes()
                     .admit(

@@ -268,7 +268,7 @@ public final class PeerStatusTable {
     }
 
     /** Returns the highest number of a message that another node answers; empty if it has not reported anything yet. */
-    OptionalInt newestMessage(String node) {
+    public OptionalInt newestMessage(String node) {
         PeerStatus status = status(node);
         return status == null ? OptionalInt.empty() : OptionalInt.of(status.newestMessage());
     }

@@ -2,7 +2,9 @@
  * Who belongs to a cluster, where each node is, and which node should lead.
  *
  * <p>{@link dev.varve.replication.members.ClusterDiscovery} finds a cluster at the start,
- * {@link dev.varve.replication.members.JoinProtocol} makes a node a member,
+ * {@link dev.varve.replication.members.JoinRequester} asks to become a member,
+ * {@link dev.varve.replication.members.JoinAdmission} decides that on the leader,
+ * {@link dev.varve.replication.members.KnownMembers} has the current members,
  * {@link dev.varve.replication.members.Membership} changes members on request, and
  * {@link dev.varve.replication.members.PeerStatusTable} holds what the nodes report about themselves.
  * {@link dev.varve.replication.members.LeaderTransfer} moves leadership away from a node with a full or slow disk.

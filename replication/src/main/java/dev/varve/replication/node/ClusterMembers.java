@@ -4,8 +4,9 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.CursorQuestions;
-import dev.varve.replication.members.JoinProtocol;
+import dev.varve.replication.members.JoinAdmission;
+import dev.varve.replication.members.JoinRequester;
+import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTime;
 import dev.varve.replication.members.LeaderTransfer;
 import dev.varve.replication.members.LevelRaising;
@@ -16,12 +17,13 @@ import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.Membership;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
-import dev.varve.replication.members.ScanCursors;
 import dev.varve.replication.members.SecretQuestions;
 import dev.varve.replication.members.SyncLatency;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.scans.CursorQuestions;
+import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -63,7 +65,9 @@ final class ClusterMembers {
     private final MemberRegister register;
     private final MemberAddresses addresses;
     private final PeerStatusTable statuses;
-    private final JoinProtocol joining;
+    private final KnownMembers known;
+    private final JoinRequester joining;
+    private final JoinAdmission admission;
     private final LogSpace space;
     private final LeaderTransfer leaderTransfer;
     private final Membership membership;
@@ -105,33 +109,28 @@ final class ClusterMembers {
         this.addresses = new MemberAddresses(replica, register, book, transport, blocking, options.told());
         this.statuses = new PeerStatusTable(
                 transport, options.peers().keySet(), addresses::heard, options.told(), ticker, this::ownStatus);
-        this.joining = new JoinProtocol(
-                replica,
-                transport,
-                store.nodeId(),
-                options.told(),
-                register,
-                book,
-                statuses,
-                blocking,
-                ticker,
-                fetcher::behind);
+        this.known = new KnownMembers(store.nodeId());
+        this.joining =
+                new JoinRequester(replica, transport, known, options.told(), book, blocking, ticker, fetcher::behind);
+        this.admission = new JoinAdmission(
+                replica, transport, known, options.told(), register, book, statuses, blocking, ticker);
         this.space = new LogSpace(store, bytesBehind -> {
-            List<String> voters = joining.members().voters();
+            List<String> voters = known.members().voters();
             Map<String, Long> rooms = statuses.logRooms(voters, bytesBehind);
             return new LogSpace.Found(rooms.getOrDefault(options.node(), 0L), rooms, voters.size() / 2 + 1);
         });
         this.leaderTransfer =
-                new LeaderTransfer(replica, store, statuses, joining, transport, space, syncs, blocking, ticker);
-        this.membership = new Membership(replica, leaderTransfer, this::leader, transport, joining, register, users);
-        this.time = new LeaderTime(replica, statuses, () -> joining.members().voters(), transport, blocking);
-        CursorQuestions questions = new CursorQuestions(transport, joining::members, statuses, ticker);
+                new LeaderTransfer(replica, store, statuses, known, transport, space, syncs, blocking, ticker);
+        this.membership = new Membership(replica, leaderTransfer, this::leader, transport, known, register, users);
+        this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
+        CursorQuestions questions = new CursorQuestions(transport, known::members, statuses, ticker);
         this.cursors = new ScanCursors(store.nodeId(), environment, questions);
         questions.answer(cursors);
         new SecretQuestions(transport, this::others, statuses).share(users.uses());
         this.levels = new LevelRaising(
                 transport,
-                joining,
+                known,
+                admission,
                 store.state()::clusterLevel,
                 options.profile().maxLevel(),
                 this::leader,
@@ -149,7 +148,9 @@ final class ClusterMembers {
 
     /** Called when the members have changed. */
     void changed(RaftConfiguration now) {
-        joining.members(now);
+        known.set(now);
+        admission.membersChanged();
+        joining.membersChanged();
         addresses.members(now);
         statuses.members(now);
     }
@@ -185,7 +186,7 @@ final class ClusterMembers {
 
     /** Returns the other nodes that vote. */
     List<String> otherVoters() {
-        return joining.members().voters().stream()
+        return known.members().voters().stream()
                 .map(MessageIds::node)
                 .filter(node -> !node.equals(options.node()))
                 .toList();
@@ -193,7 +194,7 @@ final class ClusterMembers {
 
     /** Returns the other members, voting or not. */
     List<String> others() {
-        RaftConfiguration members = joining.members();
+        RaftConfiguration members = known.members();
         return Stream.concat(members.voters().stream(), members.learners().stream())
                 .map(MessageIds::node)
                 .filter(node -> !node.equals(options.node()))
@@ -275,14 +276,14 @@ final class ClusterMembers {
      */
     @Nullable
     String indispensable() {
-        List<String> voters = joining.members().voters();
-        long others = statuses.view(joining.members(), replica.leader(), node -> false).stream()
+        List<String> voters = known.members().voters();
+        long others = statuses.view(known.members(), replica.leader(), node -> false).stream()
                 .filter(each -> each.voter()
                         && each.reachable()
                         && !each.role().equals("failed")
                         && !each.name().equals(options.node()))
                 .count();
-        return !joining.isMember() || others > voters.size() / 2
+        return !known.isMember() || others > voters.size() / 2
                 ? null
                 : "without this node only " + others + " of the " + voters.size()
                         + " members can be reached and have not failed, which is no majority";
@@ -303,12 +304,12 @@ final class ClusterMembers {
         if (progress != null) {
             return "the node " + progress;
         }
-        if (!joining.isSettled()) {
+        if (!known.isSettled()) {
             String delay = joining.delay();
             return "the node waits to be taken into the cluster" + (delay == null ? "" : ": " + delay);
         }
         if (replica.leader() == null) {
-            Map<String, String> gone = statuses.unreachable(joining.members());
+            Map<String, String> gone = statuses.unreachable(known.members());
             gone.remove(options.node());
             return gone.isEmpty()
                     ? "no leader is known"
@@ -334,7 +335,7 @@ final class ClusterMembers {
                 seen,
                 replica.status().term(),
                 store.state().clusterLevel(),
-                statuses.view(joining.members(), seen, this::isRemoved),
+                statuses.view(known.members(), seen, this::isRemoved),
                 catchUp);
     }
 

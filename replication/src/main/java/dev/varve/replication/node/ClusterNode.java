@@ -14,7 +14,6 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.members.PeerAddressBook;
-import dev.varve.replication.members.ScanCursors;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
@@ -22,6 +21,7 @@ import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.replication.repair.ReplicaRepair;
 import dev.varve.replication.repair.RevisionWaits;
 import dev.varve.replication.repair.SharedSnapshots;
+import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.transfer.ByteRate;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transfer.StateSender;
@@ -270,11 +270,6 @@ final class ClusterNode implements ServedStore {
             begun = true;
             RaftConfiguration heard = configuration;
             if (heard != null) {
-                // Its log has everything before the entry that made it a member.
-                store.state()
-                        .users()
-                        .joined(heard.voters().contains(store.nodeId())
-                                || heard.learners().contains(store.nodeId()));
                 members.changed(heard);
             }
             if (term != 0) {

@@ -94,6 +94,9 @@ public final class ReplicaNode implements AutoCloseable {
 
     private volatile @Nullable Throwable failure;
 
+    /** True if the node founded its group, or if its log had the entry that made it a member when it started. */
+    private volatile boolean startedAsMember;
+
     /** Receives the events of a member, one call after the other. Must not block. */
     public interface Listener {
 
@@ -222,6 +225,9 @@ public final class ReplicaNode implements AutoCloseable {
                     "node '" + options.identity().node() + "' cannot join its Raft group; see the log for the reason",
                     storage.failure());
         }
+        if (members.include(store.nodeId(), Long.MAX_VALUE)) {
+            startedAsMember = true;
+        }
         state.scrubber().add(vote.name(), vote::verify);
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
     }
@@ -294,7 +300,7 @@ public final class ReplicaNode implements AutoCloseable {
     /** Returns the founders, used only while the log is empty. A store that founds a group has voted for itself. */
     private List<String> founders() {
         boolean begins = options.founders().isEmpty() && store.nodeId().equals(vote.votedFor());
-        state.users().joined(begins); // It leads or has stood for election, so it is no new member.
+        startedAsMember = begins; // It leads or has stood for election, so it is no new member.
         return begins ? List.of(store.nodeId()) : options.founders();
     }
 
@@ -432,7 +438,7 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** Returns whether the node was a member when it started, or has applied the entry that made it one. */
     public boolean hasJoined() {
-        return state.users().isJoined() || members.include(store.nodeId(), status().appliedIndex());
+        return startedAsMember || members.include(store.nodeId(), status().appliedIndex());
     }
 
     /** Returns why the node has failed and must be restarted, or null. */

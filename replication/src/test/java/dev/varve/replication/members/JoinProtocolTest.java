@@ -8,13 +8,38 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Outsider;
 import dev.varve.storage.format.RaftConfiguration;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 
-/** What a node says of itself when it asks to be taken in. */
+/** The messages by which a node joins. */
 class JoinProtocolTest {
+
+    private static final HexFormat HEX = HexFormat.of();
+
+    @Test
+    void theMessagesHaveTheBytesThatReleasedVersionsExpect() {
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a");
+        String requestBytes = "0300623a31" + "01" + "0700000000000000" + "03000000" + "0300683a31" + "010061";
+        assertThat(HEX.formatHex(request.encode())).isEqualTo(requestBytes);
+        assertThat(JoinProtocol.Request.decode(HEX.parseHex(requestBytes))).isEqualTo(request);
+
+        JoinProtocol.Answer answer = new JoinProtocol.Answer(true, "x", Map.of("a", "h:1"), false, "y");
+        String answerBytes = "01" + "010078" + "0500613d683a31" + "00" + "010079";
+        assertThat(HEX.formatHex(answer.encode())).isEqualTo(answerBytes);
+        assertThat(JoinProtocol.Answer.decode(HEX.parseHex(answerBytes))).isEqualTo(answer);
+    }
+
+    @Test
+    void theShorterMessagesOfTheFirstVersionAreUnderstood() {
+        assertThat(JoinProtocol.Request.decode(HEX.parseHex("0300623a31" + "00" + "0700000000000000")))
+                .isEqualTo(new JoinProtocol.Request("b:1", false, 7, 0, "", ""));
+        assertThat(JoinProtocol.Answer.decode(HEX.parseHex("00" + "010078")))
+                .isEqualTo(new JoinProtocol.Answer(false, "x", Map.of(), false, ""));
+    }
 
     @Test
     void aNodeThatIsBeingTakenInDoesNotTakeItselfForAMember() throws Exception {
@@ -26,17 +51,16 @@ class JoinProtocolTest {
                 claims.add(in.u8());
                 reply.answer(new BodyWriter(8).u8(0).text("").bytes()); // As the first version does.
             });
-            JoinProtocol joining = node.joining();
             String member = node.member();
 
-            joining.members(new RaftConfiguration(List.of("a:1", member), List.of("a:1"), List.of(), List.of()));
-            joining.start();
+            node.known().set(new RaftConfiguration(List.of("a:1", member), List.of("a:1"), List.of(), List.of()));
+            node.joining().start();
             InProcessCluster.until("it asks", () -> !claims.isEmpty());
             assertThat(claims)
                     .as("while the change may still end with its leader")
                     .containsExactly(0);
 
-            joining.members(new RaftConfiguration(List.of("a:1", member), List.of(), List.of(), List.of()));
+            node.known().set(new RaftConfiguration(List.of("a:1", member), List.of(), List.of(), List.of()));
             InProcessCluster.until("it asks as a member that hears of no leader", () -> claims.contains(1));
         }
     }

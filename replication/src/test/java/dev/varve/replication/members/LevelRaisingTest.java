@@ -12,7 +12,6 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -34,24 +33,20 @@ class LevelRaisingTest {
     private final RaftTransport voter = network.start("b");
     private final RaftTransport learner = network.start("c");
     private final Outsider.Lone node = Outsider.Lone.start(leader);
-    private final JoinProtocol joining = joining(leader);
+    private final KnownMembers known = new KnownMembers(node.store().nodeId());
+    private final JoinAdmission admission = Outsider.admission(node.replica(), leader, known);
     private final LevelRaising raising =
-            new LevelRaising(leader, joining, level::get, WANTED, () -> "a", (wanted, callback) -> {
-                assertThat(joining.pause()).as("a node may join now").isFalse();
+            new LevelRaising(leader, known, admission, level::get, WANTED, () -> "a", (wanted, callback) -> {
+                assertThat(admission.pause()).as("a node may join now").isFalse();
                 level.set(wanted);
                 callback.accept(null);
             });
 
     LevelRaisingTest() throws IOException {}
 
-    private JoinProtocol joining(RaftTransport transport) {
-        return Outsider.joining(node.replica(), transport, node.store().nodeId(), Map.of());
-    }
-
     @BeforeEach
     void begin() {
-        joining.members(
-                new RaftConfiguration(List.of(node.store().nodeId(), "b:1"), List.of(), List.of("c:1"), List.of()));
+        known.set(new RaftConfiguration(List.of(node.store().nodeId(), "b:1"), List.of(), List.of("c:1"), List.of()));
     }
 
     @AfterEach
@@ -97,7 +92,7 @@ class LevelRaisingTest {
         assertThat(require(raising, WANTED)).isNull();
 
         assertThat(level).hasValue(WANTED);
-        assertThat(joining.pause()).as("nodes may join again").isTrue();
+        assertThat(admission.pause()).as("nodes may join again").isTrue();
     }
 
     @Test
@@ -108,7 +103,7 @@ class LevelRaisingTest {
         assertThat(require(raising, WANTED)).hasMessageContaining("but node 'c' cannot read it");
 
         assertThat(level).hasValue(0);
-        assertThat(joining.pause()).as("nodes may join again").isTrue();
+        assertThat(admission.pause()).as("nodes may join again").isTrue();
     }
 
     @Test
@@ -127,8 +122,14 @@ class LevelRaisingTest {
 
     @Test
     void aFollowerHasTheLeaderRaiseIt() throws Exception {
-        LevelRaising follower =
-                new LevelRaising(voter, joining(voter), () -> 0, WANTED, () -> "a", (wanted, callback) -> {
+        LevelRaising follower = new LevelRaising(
+                voter,
+                known,
+                Outsider.admission(node.replica(), voter, known),
+                () -> 0,
+                WANTED,
+                () -> "a",
+                (wanted, callback) -> {
                     throw new AssertionError("a follower writes no row");
                 });
         reads(voter, WANTED);

@@ -1,7 +1,9 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.users.Users;
-import dev.varve.replication.members.JoinProtocol;
+import dev.varve.replication.members.JoinAdmission;
+import dev.varve.replication.members.JoinRequester;
+import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTransfer;
 import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberRegister;
@@ -20,7 +22,6 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +38,8 @@ public final class Outsider implements AutoCloseable {
     private final ReplicaNode replica;
     private final MemberRegister register;
     private final PeerStatusTable board;
-    private final JoinProtocol joining;
+    private final KnownMembers known;
+    private final JoinRequester joining;
 
     public Outsider() throws IOException {
         Lone node = Lone.start(own);
@@ -45,7 +47,9 @@ public final class Outsider implements AutoCloseable {
         store = node.store();
         register = new MemberRegister(replica, Runnable::run);
         board = board(own, Set.of("a"));
-        joining = joining(replica, own, store.nodeId(), Map.of("a", other.address()), board);
+        known = new KnownMembers(store.nodeId());
+        PeerAddressBook addresses = new PeerAddressBook(Map.of("a", other.address()));
+        joining = new JoinRequester(replica, own, known, "", addresses, Runnable::run, Ticker.system(), from -> {});
     }
 
     /** A node that belongs to no group, with its store. */
@@ -68,29 +72,18 @@ public final class Outsider implements AutoCloseable {
         });
     }
 
-    /** How a node joins that knows of these others. */
-    public static JoinProtocol joining(
-            ReplicaNode replica, RaftTransport transport, String member, Map<String, InetSocketAddress> peers) {
-        return joining(replica, transport, member, peers, board(transport, peers.keySet()));
-    }
-
-    private static JoinProtocol joining(
-            ReplicaNode replica,
-            RaftTransport transport,
-            String member,
-            Map<String, InetSocketAddress> peers,
-            PeerStatusTable board) {
-        return new JoinProtocol(
+    /** The admission of a node that knows no other nodes. */
+    public static JoinAdmission admission(ReplicaNode replica, RaftTransport transport, KnownMembers known) {
+        return new JoinAdmission(
                 replica,
                 transport,
-                member,
+                known,
                 "",
                 new MemberRegister(replica, Runnable::run),
-                new PeerAddressBook(peers),
-                board,
+                new PeerAddressBook(Map.of()),
+                board(transport, Set.of()),
                 Runnable::run,
-                Ticker.system(),
-                from -> {});
+                Ticker.system());
     }
 
     /** The network of node a. */
@@ -103,7 +96,11 @@ public final class Outsider implements AutoCloseable {
         return store.nodeId();
     }
 
-    public JoinProtocol joining() {
+    public KnownMembers known() {
+        return known;
+    }
+
+    public JoinRequester joining() {
         return joining;
     }
 
@@ -114,14 +111,14 @@ public final class Outsider implements AutoCloseable {
                 replica,
                 store,
                 board,
-                joining,
+                known,
                 own,
                 space,
                 new SyncLatency(Ticker.system()),
                 Runnable::run,
                 Ticker.system());
         return new Membership(
-                replica, handOver, () -> "a", own, joining, register, new Users(store.state(), () -> 0, Runnable::run));
+                replica, handOver, () -> "a", own, known, register, new Users(store.state(), () -> 0, Runnable::run));
     }
 
     @Override

@@ -19,8 +19,6 @@ public final class UserChanges {
     /** The last entry with a change in the log behind the checkpoint when the store was opened; 0 if there is none. */
     private volatile long logged;
 
-    private volatile boolean joined;
-
     /** True if an entry with a change was applied, but is not visible yet. */
     private boolean applied;
 
@@ -44,16 +42,6 @@ public final class UserChanges {
      */
     public boolean isBehind(long lastIndex, long appliedIndex) {
         return Math.min(logged, lastIndex) > appliedIndex;
-    }
-
-    /** Called when the node starts; true if its log has everything before the entry that made it a member. */
-    public void joined(boolean member) {
-        joined |= member;
-    }
-
-    /** True after such a call of {@link #joined}. */
-    public boolean isJoined() {
-        return joined;
     }
 
     /** Looks at an entry that is read from the log, but not applied. */

@@ -1,4 +1,4 @@
-package dev.varve.replication.members;
+package dev.varve.replication.scans;
 
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;

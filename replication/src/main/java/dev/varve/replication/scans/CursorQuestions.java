@@ -1,5 +1,6 @@
-package dev.varve.replication.members;
+package dev.varve.replication.scans;
 
+import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;

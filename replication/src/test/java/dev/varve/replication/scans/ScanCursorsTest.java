@@ -1,8 +1,9 @@
-package dev.varve.replication.members;
+package dev.varve.replication.scans;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.transport.CallHandler;
@@ -119,7 +120,7 @@ class ScanCursorsTest {
                 questions.incrementAndGet();
                 answer.handle(from, body, reply);
             });
-            b.handle(MessageIds.STATUS, (from, body, reply) -> reply.answer(status.encode()));
+            var _ = new PeerStatusTable(b, Set.of(), (node, member, address) -> {}, "", Ticker.system(), () -> status);
 
             CursorQuestions others = new CursorQuestions(a, () -> members, statuses, Ticker.system());
             ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
