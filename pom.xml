@@ -642,6 +642,11 @@
             <configuration>
               <doclint>all,-missing</doclint>
               <quiet>true</quiet>
+              <!-- The examples of the manuals are compiled with the tests. -->
+              <additionalOptions>
+                <additionalOption>--snippet-path</additionalOption>
+                <additionalOption>"${project.build.testSourceDirectory}"</additionalOption>
+              </additionalOptions>
             </configuration>
             <executions>
               <execution>

@@ -16,12 +16,10 @@ import tools.jackson.core.ObjectWriteContext;
  * Changes that {@link VarveClient#write} makes atomically: all of them if every condition holds, otherwise none. Each
  * key can be changed once. The arrays are not copied. For one thread at a time.
  *
- * <pre>{@code
- * client.write(new WriteBatch()
- *         .ifRevision(from, entry.revision())
- *         .delete(from)
- *         .put(to, entry.value()));
- * }</pre>
+ * {@snippet class=dev.varve.client.ManualExamples region=move :
+ * WriteBatch move = new WriteBatch().ifRevision(from, entry.revision());
+ * client.write(move.delete(from).put(to, entry.value()));
+ * }
  */
 public final class WriteBatch {
 

@@ -1,18 +1,18 @@
 /**
  * The Java client of a Varve server, over HTTP/1.1.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.client.ManualExamples region=calls :
  * try (VarveClient client = VarveClient.connect("http://127.0.0.1:8080")) { // separate several servers by commas
  *     client.put(key, value);
  *     byte[] stored = client.get(key); // null if the key does not exist
- *     client.increment(counter, 1); // counts once, also if the connection breaks
+ *     client.increment(counter, 1); // counts once, even if the connection breaks
  *     client.write(new WriteBatch().ifAbsent(key2).put(key2, value).delete(key)); // all or nothing
  *     for (Entry entry : client.list(RangeQuery.prefix(prefix)).entries()) {
  *         use(entry.key(), entry.value());
  *     }
  *     CompletableFuture<Long> later = client.async().increment(counter, 1); // does not block
  * }
- * }</pre>
+ * }
  *
  * <p>{@link dev.varve.client.VarveClient} has all calls. They block, and {@link dev.varve.client.AsyncVarveClient} has
  * the same calls with futures. Keys and values are bytes. To use the client, depend on
@@ -24,10 +24,11 @@
  * <p><b>TLS and secrets.</b> URLs with {@code https} use TLS. Options name the authorities to trust, and the secret of
  * the user:
  *
- * <pre>{@code
- * ClientOptions options = ClientOptions.defaults().withTlsCa(Path.of("ca.crt")).withSecret(secret);
+ * {@snippet class=dev.varve.client.ManualExamples region=tls :
+ * ClientOptions options =
+ *         ClientOptions.defaults().withTlsCa(Path.of("ca.crt")).withSecret(secret);
  * VarveClient client = VarveClient.connect("https://kv.example:8080", options);
- * }</pre>
+ * }
  *
  * <p><b>Failures.</b> Every failure is a {@link dev.varve.client.VarveException}. Its type tells what is known about a
  * write:

@@ -12,10 +12,10 @@
  * {@link dev.varve.protocol.ErrorCode}. A client reads it as a {@link dev.varve.protocol.ReceivedProblem}. In the
  * server, an invalid request causes a {@link dev.varve.protocol.ProblemException}, which carries the response.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.protocol.ManualExamples region=query :
  * QueryParameters query = QueryParameters.parse("key=a%20b");
- * byte[] key = query.required("key");                      // 400 if missing, empty or repeated
- * }</pre>
+ * byte[] key = query.required("key"); // 400 if missing, empty or repeated
+ * }
  *
  * <p>Threads: any thread may use the static methods and the records. A parser or writer holds the state of one
  * response, so it belongs to one thread at a time.

@@ -1,6 +1,6 @@
 /**
  * The storage engine, with plain writes. The {@code EmbeddedStore} of {@code dev.varve:varve-embedded} is a
- * {@link dev.varve.storage.Store} that also has counters, keys that end by themselves, and conditions.
+ * {@link dev.varve.storage.Store} that also has counters, expiry, and conditions.
  *
  * <p>A program opens a {@link dev.varve.storage.Store} on a directory, and closes it when done. Keys and values are
  * bytes. Keys are ordered as unsigned bytes. A {@link dev.varve.storage.WriteBatch} is one atomic <em>client
@@ -10,16 +10,18 @@
  * {@link dev.varve.storage.Snapshot} or {@link dev.varve.storage.Cursor} sees exactly the writes up to its revision,
  * whatever is written meanwhile.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.storage.ManualExamples region=store :
  * try (Store store = Store.open(Path.of("data"), StoreOptions.defaults())) {
- *     store.put(key, value);                       // durable when it returns
- *     byte[] stored = store.get(key);              // null when there is no such key
- *     store.deleteRange(KeyRange.prefix(old));     // one record, whatever the number of keys
+ *     store.put(key, value); // durable when it returns
+ *     byte[] stored = store.get(key); // null if the key does not exist
+ *     store.deleteRange(KeyRange.prefix(old)); // one record, whatever the number of keys
  *     try (Cursor cursor = store.range(KeyRange.prefix(prefix))) {
- *         while (cursor.next()) use(cursor.key(), cursor.value());
+ *         while (cursor.next()) {
+ *             use(cursor.key(), cursor.value());
+ *         }
  *     }
  * }
- * }</pre>
+ * }
  *
  * <p>{@link dev.varve.storage.Changes} follow the writes to the store, if its options keep some of the log.
  *

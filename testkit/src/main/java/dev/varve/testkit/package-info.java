@@ -6,14 +6,15 @@
  * two calls. The next start then finds one of the states that a real device could have. A
  * {@link dev.varve.testkit.FaultPlan} makes calls fail, write only a part, report false success, or stop the machine.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.testkit.ManualExamples region=faults :
  * SimulatedEnvironment machine = SimulatedEnvironment.create(seed);
+ * FaultPlan faults = machine.files().faults();
  * try (Store store = Store.open(directory, options, machine.environment())) {
- *     machine.files().faults().failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC)), 3, FaultPlan::inputOutputError);
- *     ...
+ *     faults.failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC)), 3, FaultPlan::inputOutputError);
+ *     workload.accept(store);
  * }
  * SimulatedFileSystem next = machine.files().afterPowerCut(random, CrashMode.HALF_LOST);
- * }</pre>
+ * }
  *
  * <p>{@link dev.varve.testkit.ModelStore} is a model of the store: a sorted map that keeps its history.
  *

@@ -1,11 +1,14 @@
 /**
  * A store as a server serves it: alone, or as a node of a cluster.
  *
- * <pre>{@code
- * ServedStore served = RestartingNode.start(options, directory, sizes, environment, coldReads, why -> {});
- * served.submit(command, Durability.MAJORITY, deadline, callback);           // on any node: the leader decides it
- * served.awaitCurrent(Consistency.LINEARIZABLE, deadline, failure -> ...);   // on any node: then read the store
- * }</pre>
+ * {@snippet class=dev.varve.replication.node.ManualExamples region=node :
+ * ServedStore served = RestartingNode.start(options, data, sizes, environment, coldReads, why -> {});
+ * served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+ *     if (failure == null) { // The store of this node now has every acknowledged write.
+ *         coldReads.execute(() -> use(served.store().get(key)));
+ *     }
+ * });
+ * }
  *
  * <p>{@link dev.varve.replication.node.ClusterNode} is one node, with its store and its port for other nodes.
  * {@link dev.varve.replication.node.ClusterMembers} is what it knows of the members, and who leads.

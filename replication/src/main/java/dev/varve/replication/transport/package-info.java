@@ -6,7 +6,7 @@
  * {@link dev.varve.replication.transport.PeerAddresses} returns the current address of a name. Messages are frames (see
  * {@code docs/formats/raft-messages.md}) that carry the protobuf messages of JRaft.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.replication.transport.ManualExamples region=transport :
  * RaftTransport transport = RaftTransport.start(
  *         new TransportIdentity("orders", "n1"),
  *         TransportSecurity.none(),
@@ -14,8 +14,8 @@
  *         new InetSocketAddress("10.0.0.1", 7000),
  *         TransportOptions.defaults(),
  *         ticker);
- * transport.server().registerProcessor(...);    // JRaft's processors
- * }</pre>
+ * transport.server().registerProcessor(processor); // one of JRaft's processors
+ * }
  *
  * <p>JRaft finds {@link dev.varve.replication.transport.NettyRpcFactory} as a service and asks it for an
  * {@code RpcClient}. The node's options determine the transport of that client: their service factory is a

@@ -14,13 +14,12 @@
  *
  * <p><b>A new route</b> is one entry in a list of endpoints, with a parser that returns its handler:
  *
- * <pre>{@code
- * Endpoint.read("/v1/length", OperationKind.READ, parameters -> {
+ * {@snippet class=dev.varve.server.http.ManualExamples region=route :
+ * Endpoint echo = Endpoint.read("/v1/echo", Permission.READ, OperationKind.READ, parameters -> {
  *     byte[] key = parameters.key();
- *     ...
- *     return (connection, request, body) -> connection.page(request, AnswerWriter.TEXT, ...);
- * })
- * }</pre>
+ *     return (connection, request, body) -> connection.page(request, AnswerWriter.TEXT, key);
+ * });
+ * }
  *
  * <p>{@link dev.varve.server.net} handles what does not depend on HTTP: the order of answers, memory, timeouts and
  * limits.

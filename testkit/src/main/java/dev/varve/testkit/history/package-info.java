@@ -7,12 +7,12 @@
  * {@link dev.varve.testkit.history.LinearizabilityChecker} checks the resulting
  * {@link dev.varve.testkit.history.Call}s, and {@link dev.varve.testkit.history.HistoryFile} stores them as JSON lines.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.testkit.history.ManualExamples region=history :
  * Recorder.Begun begun = recorder.begin(client, Operation.put("k", "v1"));
- * ...
+ * long revision = put("k", "v1");
  * calls.add(begun.end(Outcome.done(), revision));
  * Verdict verdict = LinearizabilityChecker.withDefaults().check(calls);
- * }</pre>
+ * }
  *
  * <p>Threads: the recorder is thread-safe. All other objects are immutable or belong to one thread.
  */

@@ -5,14 +5,14 @@
  * {@link dev.varve.testkit.network.Flow}, whose {@link dev.varve.testkit.network.Conditions} can be changed at any
  * time.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.testkit.network.ManualExamples region=proxy :
  * try (FaultProxy proxy = new FaultProxy(address, Framing.NONE, random)) {
  *     proxy.toTarget().set(Conditions.CUT);
- *     ...
+ *     workload.run(); // It connects to proxy.address().
  *     proxy.toTarget().set(Conditions.GOOD);
  *     proxy.reset();
  * }
- * }</pre>
+ * }
  *
  * <p>Threads: all types are thread-safe. Each connection has two virtual threads.
  */
