@@ -105,20 +105,29 @@ public final class StoreDirectory implements Closeable {
         return others;
     }
 
+    /** True for the names that a directory without a store may have. */
+    static boolean countsAsEmpty(String name) {
+        // The vote file is created first. So it may be left from a creation that did not complete.
+        return FileName.parse(name).map(file -> file.kind() == FileKind.VOTE).orElse(false)
+                || name.equals(FileName.LOCK)
+                || name.startsWith(FileName.ADMIN_SECRET)
+                || name.equals("lost+found")
+                || name.startsWith(".");
+    }
+
     private Manifest create(@Nullable Founder founder) throws IOException {
+        if (names.contains(RestoreDirectory.NAME)) {
+            throw new UnusableDirectoryException("the restore into " + path + " is not finished; repeat the command"
+                    + " 'varve restore', which continues it, or empty the directory to start without data");
+        }
         for (FileName name : there) {
-            // The vote file is created first. So it may be left from a creation that did not complete.
-            if (name.kind() != FileKind.VOTE) {
+            if (!countsAsEmpty(name.toString())) {
                 throw new CorruptionException(
                         name.toString(), 0, "it belongs to a store whose manifest is missing from the directory");
             }
         }
         for (String name : names) {
-            if (!name.equals(FileName.LOCK)
-                    && !name.startsWith(FileName.ADMIN_SECRET)
-                    && !name.equals("lost+found")
-                    && !name.startsWith(".")
-                    && FileName.parse(name).isEmpty()) {
+            if (!countsAsEmpty(name)) {
                 throw new UnusableDirectoryException("the directory " + path + " holds no store, but " + name
                         + "; give an empty directory, or one that does not exist yet");
             }
@@ -319,6 +328,9 @@ public final class StoreDirectory implements Closeable {
         }
         if (names.contains(FileName.HELD)) {
             removeAll(path.resolve(FileName.HELD));
+        }
+        if (names.contains(RestoreDirectory.NAME)) {
+            RestoreDirectory.removeWork(files(), path);
         }
         Set<Long> tables = new HashSet<>();
         state.tables().stream().map(TableInfo::id).forEach(tables::add);

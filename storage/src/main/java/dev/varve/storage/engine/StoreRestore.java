@@ -1,0 +1,191 @@
+package dev.varve.storage.engine;
+
+import dev.varve.storage.files.LogOwner;
+import dev.varve.storage.files.RestoreDirectory;
+import dev.varve.storage.files.StateListener;
+import dev.varve.storage.files.StateOptions;
+import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RecordType;
+import dev.varve.storage.log.ClusterClock;
+import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.log.LogState;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Builds a single server's store from the files of a backup and the entries that follow it. The store is open without
+ * a jump of cluster time, and nothing in it expires.
+ *
+ * <p>The caller first {@linkplain #replay replays} archived entries, then {@linkplain #write writes} its own changes,
+ * and then {@linkplain #finish finishes}. Entries are collected, so that many share one fsync. Used by one thread.
+ */
+public final class StoreRestore implements Closeable {
+
+    /** The size of the entries that share one fsync. */
+    private static final int GROUP_BYTES = 2 << 20;
+
+    private static final StateListener UNOBSERVED = new StateListener() {
+        @Override
+        public void forced(long nanos, int writes, long bytes) {}
+
+        @Override
+        public void flushed(long nanos, long entries, long bytes) {}
+
+        @Override
+        public void compacted(long nanos, long readBytes, long writtenBytes, long movedBytes) {}
+    };
+
+    private final RestoreDirectory directory;
+    private final StateMachine state;
+
+    /** Entries that are not in the log yet. */
+    private final List<LogEntry> group = new ArrayList<>();
+
+    private long groupBytes;
+
+    /** The end of the log, including the group. */
+    private LogState end;
+
+    /** True once the replay has ended, and this store counts cluster time itself. */
+    private boolean leads;
+
+    private boolean closed;
+
+    private StoreRestore(RestoreDirectory directory, StateMachine state) {
+        this.directory = directory;
+        this.state = state;
+        this.end = state.log().state();
+    }
+
+    /** Creates and opens the store in a directory that has received all files of its backup. */
+    public static StoreRestore open(RestoreDirectory directory, StateOptions options) throws IOException {
+        return new StoreRestore(
+                directory, StateOpening.open(directory.createStore(), options, LogOwner.STORE, UNOBSERVED));
+    }
+
+    /** Returns the index, next revision and cluster time after the last entry. */
+    public LogState end() {
+        return end;
+    }
+
+    /**
+     * Appends an entry of the old log, or its first writes.
+     *
+     * @param entry the next entry. Its payload is used after this call, and must not change
+     * @param lastRevision writes with a higher revision are left out
+     * @throws CorruptionException if the entry does not follow the last one, or is damaged
+     */
+    public void replay(LogEntry entry, long lastRevision) throws IOException {
+        if (leads) {
+            throw new IllegalStateException("the replay has ended");
+        }
+        if (entry.index() != end.lastIndex() + 1 || entry.firstRevision() != end.nextRevision()) {
+            throw new CorruptionException(
+                    "the log archive",
+                    0,
+                    "found entry " + entry.index() + " with revision " + entry.firstRevision() + " instead of entry "
+                            + (end.lastIndex() + 1) + " with revision " + end.nextRevision());
+        }
+        ByteBuffer payload = entry.payload();
+        FrameCursor frames = FrameCursor.plain(payload);
+        int writes = 0;
+        while (frames.next()) {
+            if (frames.first() && entry.firstRevision() + writes > lastRevision) {
+                payload = payload.slice(0, frames.offset()).order(payload.order());
+                break;
+            }
+            writes += frames.first() ? 1 : 0;
+        }
+        append(entry.type(), entry.timeMicros(), payload, writes);
+    }
+
+    /** Ends the replay, and lets cluster time jump forward as at the start of a server. Returns the time. */
+    public long jumpTo(long timeMicros) throws IOException {
+        ClusterClock clock = lead();
+        ClusterTime.jumpFirst(state(), timeMicros);
+        return clock.micros();
+    }
+
+    /** Ends the replay, and appends a client write. */
+    public void write(FrameEncoder frames) throws IOException {
+        ClusterClock clock = lead();
+        long timeMicros = clock.stamp(frames, frames.frames() == 0);
+        clock.jumpLogged();
+        append(RecordType.WRITES, timeMicros, frames.payload(), frames.writes());
+    }
+
+    private ClusterClock lead() {
+        ClusterClock clock = state.log().clock();
+        if (!leads) {
+            leads = true;
+            clock.logged(end.timeMicros());
+            clock.lead();
+        }
+        return clock;
+    }
+
+    private void append(RecordType type, long timeMicros, ByteBuffer payload, int writes) throws IOException {
+        long index = end.lastIndex() + 1;
+        group.add(new LogEntry(type, index, RestoreDirectory.TERM, timeMicros, end.nextRevision(), payload));
+        end = new LogState(index, RestoreDirectory.TERM, end.nextRevision() + writes, timeMicros);
+        groupBytes += RecordHeader.BYTES + payload.limit();
+        if (groupBytes >= GROUP_BYTES) {
+            commit();
+        }
+    }
+
+    private void commit() throws IOException {
+        if (group.isEmpty()) {
+            return;
+        }
+        IOException trouble = state.failure() != null ? state.failure() : state.blockage();
+        if (trouble != null) {
+            throw trouble;
+        }
+        state.pace(groupBytes);
+        long[] positions = state.log().append(group);
+        for (int i = 0; i < positions.length; i++) {
+            state.apply(group.get(i), positions[i]);
+        }
+        state.publish();
+        group.clear();
+        groupBytes = 0;
+    }
+
+    /** Returns the state for reading, in which all entries so far are visible. */
+    public StateMachine state() throws IOException {
+        commit();
+        return state;
+    }
+
+    /** Makes the node the only member, closes the store, and publishes it. */
+    public void finish() throws IOException {
+        String node = state.manifestState().identity().nodeId();
+        append(
+                RecordType.CONFIGURATION,
+                end.timeMicros(),
+                RaftConfiguration.alone(node).toFrame().payload(),
+                0);
+        commit();
+        state.flush();
+        state.closeInOrder();
+        close();
+        directory.publish(state.manifestState());
+    }
+
+    /** Closes the store. Without {@link #finish}, the directory stays unfinished. */
+    @Override
+    public void close() throws IOException {
+        if (!closed) {
+            closed = true;
+            state.close();
+        }
+    }
+}
