@@ -49,7 +49,10 @@ import org.slf4j.LoggerFactory;
  * <p>All these nodes must also let the node found the cluster. Each lets only one node do so at a time. So if several
  * nodes are told to found the cluster, only one does.
  *
- * <p>The store of a single node may start a cluster with its data. It never joins one.
+ * <p>The store of a single node may start a cluster with its data. It never joins one. With a list of peers it founds
+ * the cluster at once, unless a peer belongs to one. With a DNS name it waits for the same majority as an empty
+ * directory: an orchestrator may have restored the store from a backup while the cluster is only out of reach. While it
+ * waits, it lets no other node found the cluster.
  *
  * <p>Must be closed when the store has been founded, before the node itself listens.
  */
@@ -74,6 +77,9 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     private final BooleanSupplier stopped;
     private final Consumer<String> onWaiting;
     private @Nullable RaftTransport answering;
+
+    /** Whether this node has the store of a single node. It then remains its own choice as {@link #founder}. */
+    private boolean growing;
 
     /**
      * The node that this one lets found the cluster, or null. It stays until that node says that it does not found one.
@@ -108,23 +114,37 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                     + " with --peers, or found a cluster with --bootstrap");
         }
         if (mayFindOthers) {
-            answering = RaftTransport.start(
-                    new TransportIdentity(TransportIdentity.NO_CLUSTER, options.node()),
-                    security,
-                    addresses,
-                    options.listen(),
-                    TransportOptions.defaults(),
-                    ticker);
-            answering.handle(
-                    MessageIds.FOUND,
-                    (from, body, reply) -> reply.answer(
-                            letFound(from, Arrays.equals(body, LET_FOUND)).getBytes(UTF_8)));
+            listen();
         }
         return search();
     }
 
+    private void listen() throws IOException {
+        answering = RaftTransport.start(
+                new TransportIdentity(TransportIdentity.NO_CLUSTER, options.node()),
+                security,
+                addresses,
+                options.listen(),
+                TransportOptions.defaults(),
+                ticker);
+        answering.handle(
+                MessageIds.FOUND,
+                (from, body, reply) -> reply.answer(
+                        letFound(from, Arrays.equals(body, LET_FOUND)).getBytes(UTF_8)));
+    }
+
     /** Searches like {@link #decide}, but does not answer other nodes. For a node whose directory is not empty. */
     public Founding search() throws IOException {
+        Found found = awaitClusterOrMajority();
+        if (found == null) {
+            return new Founding(options.node(), 0, true);
+        }
+        logger.info("node '{}' joins the cluster {} of '{}'", options.node(), found.cluster(), found.peer());
+        return new Founding(options.node(), found.incarnation(), false);
+    }
+
+    /** Asks the peers repeatedly. Returns the first that belongs to a cluster, or null once this node may found one. */
+    private @Nullable Found awaitClusterOrMajority() throws IOException {
         GrowingPause pause = new GrowingPause(ticker, SAY_NANOS, SAY_NANOS_MAX);
         ClusterEnquiry enquiry = ClusterEnquiry.repeated(options.node(), security);
         while (true) {
@@ -132,11 +152,10 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             Answers answers = ask(enquiry);
             Found found = answers.found();
             if (found != null) {
-                logger.info("node '{}' joins the cluster {} of '{}'", options.node(), found.cluster(), found.peer());
-                return new Founding(options.node(), found.incarnation(), false);
+                return found;
             }
             if (options.bootstrap() && areFree(answers) && areLettingFound(answers)) {
-                return new Founding(options.node(), 0, true);
+                return null;
             }
             String words = waitingFor(answers);
             onWaiting.accept(words);
@@ -184,7 +203,15 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                     + " --bootstrap to start a cluster with its data, or give an empty directory with --data to"
                     + " join one");
         }
-        Found found = ask(ClusterEnquiry.once(options.node(), security)).found();
+        Found found;
+        if (options.dns() == null) {
+            found = ask(ClusterEnquiry.once(options.node(), security)).found();
+        } else {
+            growing = true;
+            letFound(options.node(), true);
+            listen();
+            found = awaitClusterOrMajority();
+        }
         if (found != null) {
             throw new IOException(
                     "it holds the data of a single node, which cannot join a cluster, and node '" + found.peer()
@@ -252,7 +279,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             String trouble = whyNotLetting(node);
             if (trouble != null) {
                 answers.troubles().put(node, trouble);
-                letFound(options.node(), false);
+                letFound(options.node(), growing);
                 answers.free().forEach(free -> tell(free, FOUNDS_NOT, new CompletableFuture<>()));
                 return false;
             }

@@ -3,6 +3,10 @@ package dev.varve.replication.members;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.transport.TransportIdentity;
+import dev.varve.replication.transport.TransportOptions;
 import dev.varve.replication.transport.TransportSecurity;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.io.Ticker;
@@ -17,17 +21,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 
-/** Nodes with empty directories. */
+/** Nodes with empty directories, and nodes with the store of a single server. */
 class ClusterDiscoveryTest {
 
     /** Several rounds of questions. */
@@ -65,11 +73,15 @@ class ClusterDiscoveryTest {
 
     /** Decides on a thread of its own; the search goes on answering until it is closed. */
     private static CompletableFuture<Founding> decide(ClusterDiscovery search) {
+        return inBackground(search::decide);
+    }
+
+    private static CompletableFuture<Founding> inBackground(Callable<Founding> decision) {
         CompletableFuture<Founding> decided = new CompletableFuture<>();
         Thread.startVirtualThread(() -> {
             try {
-                decided.complete(search.decide());
-            } catch (IOException e) {
+                decided.complete(decision.call());
+            } catch (Exception e) {
                 decided.completeExceptionally(e);
             }
         });
@@ -195,12 +207,17 @@ class ClusterDiscoveryTest {
         }
 
         private ClusterDiscovery search(String node, BooleanSupplier stopped) {
+            return search(node, 3, stopped, words -> {});
+        }
+
+        /** @param size the number of {@code --bootstrap}; 0 for a node without that option */
+        private ClusterDiscovery search(String node, int size, BooleanSupplier stopped, Consumer<String> onWaiting) {
             ClusterOptions options = new ClusterOptions(
                     node,
                     new InetSocketAddress(host(node), name.getPort()),
                     Map.of(),
-                    true,
-                    new ClusterOptions.DnsName(name, 3),
+                    size > 0,
+                    new ClusterOptions.DnsName(name, size),
                     NodeCredentials.NONE,
                     ClusterOptions.ELECTION_MILLIS_DEFAULT,
                     0,
@@ -214,7 +231,25 @@ class ClusterDiscoveryTest {
                     TransportSecurity.none(),
                     Ticker.system(),
                     stopped,
-                    words -> {});
+                    onWaiting);
+        }
+
+        /** Starts a node that answers as a member of a cluster. */
+        private RaftTransport member(String node) throws IOException {
+            return RaftTransport.start(
+                    new TransportIdentity(MessageIds.cluster(7), node),
+                    TransportSecurity.none(),
+                    new PeerAddressBook(Map.of()),
+                    new InetSocketAddress(host(node), name.getPort()),
+                    TransportOptions.defaults(),
+                    Ticker.system());
+        }
+
+        private static ByName complete() throws IOException {
+            ByName nodes = new ByName();
+            List<String> all = List.of("a", "b", "c");
+            all.forEach(node -> nodes.records.put(node, all));
+            return nodes;
         }
     }
 
@@ -244,6 +279,93 @@ class ClusterDiscoveryTest {
             for (CompletableFuture<Founding> each : deciding) {
                 each.handle((founding, trouble) -> trouble).get(60, TimeUnit.SECONDS);
             }
+        }
+    }
+
+    /** Waits for a message that has this text. Fails if the node decides first. */
+    private static void awaitMessage(BlockingQueue<String> messages, String text, CompletableFuture<Founding> deciding)
+            throws InterruptedException {
+        for (int round = 0; round < 600; round++) {
+            assertThat(deciding).isNotDone();
+            String message = messages.poll(100, TimeUnit.MILLISECONDS);
+            if (message != null && message.contains(text)) {
+                return;
+            }
+        }
+        throw new AssertionError("no message has: " + text);
+    }
+
+    /** In the documented steps, the other nodes start later. */
+    @Test
+    void aSingleServerWithAListOfSilentPeersGrowsAtOnce() throws Exception {
+        listen("a", "b", "c");
+        try (ClusterDiscovery single = search("a", true, afterRounds(3))) {
+            assertThat(single.grow().votesForItself()).isTrue();
+        }
+    }
+
+    @Test
+    void aSingleServerGrowsAtOnceIntoAClusterOfOneByName() throws Exception {
+        try (ClusterDiscovery single = ByName.complete().search("a", 1, afterRounds(3), words -> {})) {
+            assertThat(single.grow().votesForItself()).isTrue();
+        }
+    }
+
+    @Test
+    void aSingleServerGrowsByNameOnlyWhenAMajorityBelongsToNoCluster() throws Exception {
+        ByName nodes = ByName.complete();
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery single = nodes.search("a", 3, stopped::get, messages::add);
+                ClusterDiscovery empty = nodes.search("b", 0, stopped::get, words -> {})) {
+            CompletableFuture<Founding> growing = inBackground(single::grow);
+            awaitMessage(messages, "more of the --peers to start", growing);
+
+            CompletableFuture<Founding> joining = decide(empty);
+            assertThat(growing.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+            assertThat(joining).isNotDone();
+        } finally {
+            stopped.set(true);
+        }
+    }
+
+    /** A node that lost its volume and restored a backup again must not found a second cluster with old data. */
+    @Test
+    void aSingleServerRefusesToGrowWhenAMemberOfAClusterReturns() throws Exception {
+        ByName nodes = ByName.complete();
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery restored = nodes.search("a", 3, stopped::get, messages::add)) {
+            CompletableFuture<Founding> growing = inBackground(restored::grow);
+            awaitMessage(messages, "more of the --peers to start", growing);
+
+            try (var _ = nodes.member("b")) {
+                assertThatThrownBy(() -> growing.get(60, TimeUnit.SECONDS))
+                        .hasMessageContaining("node 'b' of --peers belongs to the cluster");
+            }
+        } finally {
+            stopped.set(true);
+        }
+    }
+
+    /** The single server answers that it belongs to no cluster, which must not help to found an empty one. */
+    @Test
+    void aWaitingSingleServerLetsNoEmptyNodeFoundTheCluster() throws Exception {
+        ByName nodes = ByName.complete();
+        nodes.records.put("a", List.of("a"));
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery single = nodes.search("a", 3, stopped::get, words -> {});
+                ClusterDiscovery empty = nodes.search("b", 3, stopped::get, messages::add)) {
+            CompletableFuture<Founding> growing = inBackground(single::grow);
+            CompletableFuture<Founding> deciding = decide(empty);
+            awaitMessage(messages, "it lets 'a' found the cluster", deciding);
+
+            nodes.records.put("a", List.of("a", "b"));
+            assertThat(growing.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+            assertThat(deciding).isNotDone();
+        } finally {
+            stopped.set(true);
         }
     }
 }
