@@ -11,6 +11,7 @@ public enum CallKind {
     OPEN(false),
     OPEN_FOR_READ(false),
     EXISTS(false),
+    MODIFIED(false),
     LIST(false),
     CREATE_DIRECTORIES(true),
     DELETE(true),

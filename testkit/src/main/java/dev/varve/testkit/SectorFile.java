@@ -32,6 +32,7 @@ final class SectorFile {
     private long size;
     private long syncedSize;
     private int truncations;
+    private long modifiedMicros;
     private List<Size> sizes = new ArrayList<>();
     private Map<Integer, List<Version>> dirty = new HashMap<>();
     /** Sectors that a failed sync has marked as clean although the device does not have them. */
@@ -45,6 +46,14 @@ final class SectorFile {
 
     long size() {
         return size;
+    }
+
+    long modifiedMicros() {
+        return modifiedMicros;
+    }
+
+    void modified(long micros) {
+        modifiedMicros = micros;
     }
 
     int read(ByteBuffer target, long position) {
@@ -150,6 +159,7 @@ final class SectorFile {
         copy.written = written.clone();
         copy.synced = synced.clone();
         copy.size = size;
+        copy.modifiedMicros = modifiedMicros;
         copy.syncedSize = syncedSize;
         copy.truncations = truncations;
         copy.sizes = new ArrayList<>(sizes);
@@ -180,6 +190,7 @@ final class SectorFile {
         }
         after.synced = after.written.clone();
         after.syncedSize = after.size;
+        after.modifiedMicros = modifiedMicros;
         return after;
     }
 

@@ -4,6 +4,7 @@ import dev.varve.storage.io.Ticker;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 
 /** A clock that a test advances. Each read also advances it by a microsecond. Thread-safe. */
 public final class SimulatedClock implements Ticker, InstantSource {
@@ -38,6 +39,11 @@ public final class SimulatedClock implements Ticker, InstantSource {
     @Override
     public synchronized Instant instant() {
         return origin.plusNanos(elapsedNanos());
+    }
+
+    /** Returns the wall clock in microseconds since 1970, without advancing it. */
+    synchronized long peekMicros() {
+        return ChronoUnit.MICROS.between(Instant.EPOCH, origin.plusNanos(nanos + asleepNanos));
     }
 
     /** Advances the clock. */

@@ -158,6 +158,10 @@ public final class SimulatedDisk {
         return after;
     }
 
+    boolean isDirectory(Path path) {
+        return exists(path) && !files.containsKey(path);
+    }
+
     SectorFile create(Path path) throws IOException {
         if (exists(path)) {
             throw new FileAlreadyExistsException(path.toString());

@@ -15,6 +15,10 @@ public record SimulatedEnvironment(SimulatedFileSystem files, SimulatedClock clo
 
     private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
 
+    public SimulatedEnvironment {
+        files.setClock(clock);
+    }
+
     /** Creates an environment with an empty disk. */
     public static SimulatedEnvironment create(long seed) {
         return on(new SimulatedFileSystem(), seed);

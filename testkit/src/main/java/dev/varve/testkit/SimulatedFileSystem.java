@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
@@ -40,6 +41,7 @@ public final class SimulatedFileSystem implements FileSystem {
     private long capacityBytes = UNBOUNDED;
     private boolean residentReads = true;
     private boolean linksAllowed = true;
+    private LongSupplier wallMicros = () -> 0;
 
     /** Creates a file system on an empty disk. */
     public SimulatedFileSystem() {
@@ -87,6 +89,13 @@ public final class SimulatedFileSystem implements FileSystem {
         }
     }
 
+    /** Sets the clock for the modification times of files. Without one they are 0. */
+    public void setClock(SimulatedClock clock) {
+        synchronized (disk) {
+            wallMicros = clock::peekMicros;
+        }
+    }
+
     /** Limits the total size of all files. If they are already larger, no file can grow. */
     public void setCapacityBytes(long bytes) {
         synchronized (disk) {
@@ -128,7 +137,18 @@ public final class SimulatedFileSystem implements FileSystem {
     @Override
     public StoreFile create(Path file) throws IOException {
         Path path = absolute(file);
-        return call(IoCall.of(CallKind.CREATE, path), () -> new OpenFile(path, disk.create(path), true));
+        return call(IoCall.of(CallKind.CREATE, path), () -> new OpenFile(path, touch(disk.create(path)), true));
+    }
+
+    private SectorFile touch(SectorFile file) {
+        file.modified(wallMicros.getAsLong());
+        return file;
+    }
+
+    @Override
+    public long modifiedMicros(Path file) throws IOException {
+        Path path = absolute(file);
+        return call(IoCall.of(CallKind.MODIFIED, path), () -> disk.find(path).modifiedMicros());
     }
 
     @Override
@@ -147,6 +167,12 @@ public final class SimulatedFileSystem implements FileSystem {
     public boolean exists(Path file) throws IOException {
         Path path = absolute(file);
         return call(IoCall.of(CallKind.EXISTS, path), () -> disk.exists(path));
+    }
+
+    @Override
+    public boolean isDirectory(Path file) throws IOException {
+        Path path = absolute(file);
+        return call(IoCall.of(CallKind.EXISTS, path), () -> disk.isDirectory(path));
     }
 
     @Override
@@ -349,13 +375,13 @@ public final class SimulatedFileSystem implements FileSystem {
                         writePart(source, (int) room, position);
                         throw FaultPlan.diskFull();
                     }
-                    file.write(source, position);
+                    touch(file).write(source, position);
                 }
             }
         }
 
         private void writePart(ByteBuffer source, int bytes, long position) {
-            file.write(source.slice(source.position(), bytes), position);
+            touch(file).write(source.slice(source.position(), bytes), position);
             source.position(source.position() + bytes);
         }
 
@@ -386,7 +412,7 @@ public final class SimulatedFileSystem implements FileSystem {
         public void truncate(long size) throws IOException {
             run(IoCall.of(CallKind.TRUNCATE, path, size, -1), () -> {
                 requireWritable();
-                file.truncate(size);
+                touch(file).truncate(size);
             });
         }
 
@@ -400,7 +426,7 @@ public final class SimulatedFileSystem implements FileSystem {
                     file.grow(Math.min(size, room(file)));
                     throw e;
                 }
-                file.grow(size);
+                touch(file).grow(size);
             });
         }
 

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.IncomingState;
-import dev.varve.storage.files.OutgoingState;
 import dev.varve.storage.files.ShippedState;
 import dev.varve.storage.files.ShippedState.ShippedFile;
 import dev.varve.storage.files.StoreDirectory;
@@ -51,7 +51,7 @@ class ShippedCheckpointTest {
     }
 
     /** Fetches what is missing; returns how many bytes that was. */
-    private static long fetch(OutgoingState from, IncomingState to) throws IOException {
+    private static long fetch(HeldFiles from, IncomingState to) throws IOException {
         long bytes = 0;
         for (ShippedFile file : to.contents().files()) {
             if (!to.has(file)) {
@@ -68,7 +68,7 @@ class ShippedCheckpointTest {
 
     private static long ship(Environment machine, MemberStore leader, Path follower) throws IOException {
         leader.state().flush();
-        try (OutgoingState outgoing = leader.state().sendCheckpoint();
+        try (HeldFiles outgoing = leader.state().hold("transfer", false);
                 IncomingState incoming = new IncomingState(machine.files(), follower, outgoing.contents())) {
             long bytes = fetch(outgoing, incoming);
             incoming.install();
@@ -178,7 +178,7 @@ class ShippedCheckpointTest {
             MemberStore.open(machine, FOLLOWER).close();
             leader.write(new WriteBatch().put(new byte[] {1, 1}, new byte[10_000]), 3);
             leader.state().flush();
-            try (OutgoingState outgoing = leader.state().sendCheckpoint();
+            try (HeldFiles outgoing = leader.state().hold("transfer", false);
                     IncomingState incoming = new IncomingState(machine.files(), FOLLOWER, outgoing.contents())) {
                 List<String> there = machine.files().list(FOLLOWER);
                 long missing = outgoing.contents().files().stream()
@@ -248,7 +248,7 @@ class ShippedCheckpointTest {
             write(leader, model, generator, 20);
             leader.state().flush();
             int kinds = 0;
-            try (OutgoingState outgoing = leader.state().sendCheckpoint();
+            try (HeldFiles outgoing = leader.state().hold("transfer", false);
                     IncomingState incoming = new IncomingState(machine.files(), FOLLOWER, outgoing.contents())) {
                 for (ShippedFile file : outgoing.contents().files()) {
                     kinds |= 1 << file.name().kind().code();
@@ -284,7 +284,7 @@ class ShippedCheckpointTest {
             write(leader, model, generator, 300);
             leader.state().flush();
             SimulatedFileSystem files = simulated.files();
-            try (OutgoingState outgoing = leader.state().sendCheckpoint()) {
+            try (HeldFiles outgoing = leader.state().hold("transfer", false)) {
                 ShippedState contents = outgoing.contents();
                 ShippedFile half = contents.files().stream()
                         .filter(file -> file.sizeBytes() > 40_000)
@@ -336,7 +336,7 @@ class ShippedCheckpointTest {
             write(leader, model, generator, 80);
             leader.state().flush();
             leader.state().awaitMerged();
-            try (OutgoingState outgoing = leader.state().sendCheckpoint()) {
+            try (HeldFiles outgoing = leader.state().hold("transfer", false)) {
                 SimulatedDisk before = simulated.files().disk().copy();
                 boolean failed = true;
                 int nth = 0;
@@ -373,7 +373,7 @@ class ShippedCheckpointTest {
         }
     }
 
-    private static boolean fetched(SimulatedFileSystem files, OutgoingState outgoing) throws IOException {
+    private static boolean fetched(SimulatedFileSystem files, HeldFiles outgoing) throws IOException {
         try (IncomingState incoming = new IncomingState(files, FOLLOWER, outgoing.contents())) {
             fetch(outgoing, incoming);
             return true;
@@ -401,7 +401,7 @@ class ShippedCheckpointTest {
         try (MemberStore leader = MemberStore.open(machine, LEADER)) {
             write(leader, model, generator, 150);
             leader.state().flush();
-            OutgoingState outgoing = leader.state().sendCheckpoint();
+            HeldFiles outgoing = leader.state().hold("transfer", false);
             long revision = model.revision();
             int gone = 0;
             for (int i = 0; i < 30 && gone < 3; i++) {
@@ -420,10 +420,10 @@ class ShippedCheckpointTest {
                 incoming.install();
             }
             check(machine, model, revision, revision, nodeId);
-            assertThat(machine.files().list(LEADER)).contains("outgoing");
+            assertThat(machine.files().list(LEADER)).contains("held");
         }
         try (MemberStore leader = MemberStore.open(machine, LEADER)) {
-            assertThat(machine.files().list(LEADER)).doesNotContain("outgoing");
+            assertThat(machine.files().list(LEADER)).doesNotContain("held");
             assertThat(leader.contents()).isEqualTo(MemberStore.contents(model, model.revision()));
         }
     }
@@ -446,7 +446,7 @@ class ShippedCheckpointTest {
                 write(leader, model, generator, 80);
                 leader.state().flush();
                 leader.state().awaitMerged();
-                try (OutgoingState outgoing = leader.state().sendCheckpoint();
+                try (HeldFiles outgoing = leader.state().hold("transfer", false);
                         IncomingState incoming = new IncomingState(machine.files(), FOLLOWER, outgoing.contents())) {
                     fetch(outgoing, incoming);
                     return new Fetched(simulated.files().disk().copy(), outgoing.contents(), model, before, nodeId);
@@ -569,7 +569,7 @@ class ShippedCheckpointTest {
         try (MemberStore leader = MemberStore.open(machine, LEADER)) {
             write(leader, new ModelStore(), new OperationGenerator(Seeds.random(8), 10, 100), 10);
             leader.state().flush();
-            try (OutgoingState outgoing = leader.state().sendCheckpoint()) {
+            try (HeldFiles outgoing = leader.state().hold("transfer", false)) {
                 ShippedState contents = outgoing.contents();
                 assertThat(contents.covers(10, 3)).isTrue();
                 assertThat(contents.covers(11, 3)).isFalse();

@@ -437,6 +437,7 @@ final class Verification implements AutoCloseable {
                     || name.equals(FileName.ADMIN_SECRET)
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
+                    || name.equals(FileName.HELD)
                     || (parsed != null
                             && switch (parsed.kind()) {
                                 case LOG -> state.segments().contains(parsed.id());

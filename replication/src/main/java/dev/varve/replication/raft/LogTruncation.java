@@ -4,7 +4,7 @@ import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.error.RaftError;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.files.OutgoingState;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
@@ -65,9 +65,9 @@ public final class LogTruncation {
      * Links the files of the last checkpoint, for members that fetch it. From now on more log than usual is kept, so
      * that they can continue from there. Call {@link #release} afterwards, also after a failure.
      */
-    public OutgoingState sendCheckpoint() throws IOException {
+    public HeldFiles sendCheckpoint() throws IOException {
         retention.hold(true);
-        OutgoingState files = state.sendCheckpoint();
+        HeldFiles files = state.hold("transfer", false);
         sent = files.contents().state().madeCheckpoint();
         return files;
     }

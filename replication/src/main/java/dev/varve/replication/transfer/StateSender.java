@@ -9,7 +9,7 @@ import dev.varve.replication.transfer.StateMessages.PieceRequest;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.files.OutgoingState;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
@@ -60,14 +60,14 @@ public final class StateSender implements AutoCloseable {
 
     private static final class Held {
         private final long id;
-        private final OutgoingState files;
+        private final HeldFiles files;
 
         /** The fetching nodes, with the number of bytes that each has requested. */
         private final Map<String, Long> nodes = new ConcurrentHashMap<>();
 
         private volatile long usedNanos;
 
-        Held(long id, OutgoingState files) {
+        Held(long id, HeldFiles files) {
             this.id = id;
             this.files = files;
         }
@@ -153,7 +153,7 @@ public final class StateSender implements AutoCloseable {
 
     @GuardedBy("this")
     private Held hold() throws IOException {
-        OutgoingState files = replica.truncation().sendCheckpoint();
+        HeldFiles files = replica.truncation().sendCheckpoint();
         Held now = new Held(random.nextLong(), files);
         held = now;
         logger.info(

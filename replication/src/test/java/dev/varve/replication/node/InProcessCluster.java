@@ -214,7 +214,8 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     private Environment environment(String name) {
-        FileSystem files = damaged == null ? disk(name) : DamagedRead.of(disk(name), DATA.resolve("outgoing"), damaged);
+        FileSystem files =
+                damaged == null ? disk(name) : DamagedRead.of(disk(name), DATA.resolve("held/transfer"), damaged);
         return new Environment(
                 InterceptedFiles.wrap(files, method -> delay(name, method)),
                 new SleepingTicker(),

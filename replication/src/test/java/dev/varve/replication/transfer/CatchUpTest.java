@@ -170,7 +170,7 @@ class CatchUpTest {
             assertThat(cluster.node(away).store().nodeId()).as("the member").isEqualTo(member);
             assertThat(cluster.node(away).fetchedBytes()).isGreaterThan(200L * VALUE_BYTES);
             assertThat(cluster.disk(away).list(InProcessCluster.DATA)).doesNotContain("incoming");
-            InProcessCluster.until("what was offered is dropped", () -> isGone(cluster, leader, "outgoing"));
+            InProcessCluster.until("what was offered is dropped", () -> isGone(cluster, leader, "held/transfer"));
 
             // It votes, and takes part like any other: also in the place of the one that is stopped now.
             String third = cluster.other(leader, away);
@@ -201,7 +201,7 @@ class CatchUpTest {
                 .faults()
                 .failFrom(
                         call -> call.kind() == CallKind.READ
-                                && call.path().startsWith(InProcessCluster.DATA.resolve("outgoing"))
+                                && call.path().startsWith(InProcessCluster.DATA.resolve("held/transfer"))
                                 && which.test(call),
                         1,
                         FaultPlan::inputOutputError);
@@ -209,7 +209,7 @@ class CatchUpTest {
 
     private static boolean isGone(InProcessCluster cluster, String node, String name) {
         try {
-            return !cluster.disk(node).list(InProcessCluster.DATA).contains(name);
+            return !cluster.disk(node).exists(InProcessCluster.DATA.resolve(name));
         } catch (IOException e) {
             throw new AssertionError(e);
         }
@@ -298,7 +298,7 @@ class CatchUpTest {
                     before.fetchedBytes(); // Not earlier: what was read on the leader may still have been on its way.
             assertThat(first).isBetween(1L << 20, 2L << 20);
             assertThat(cluster.disk(away).list(InProcessCluster.DATA)).contains("incoming");
-            long offered = bytesIn(cluster.disk(leader), InProcessCluster.DATA.resolve("outgoing"));
+            long offered = bytesIn(cluster.disk(leader), InProcessCluster.DATA.resolve("held/transfer"));
 
             refuses.set(false);
             cluster.start(away);

@@ -1,9 +1,10 @@
 package dev.varve.storage.engine;
 
-import dev.varve.storage.files.OutgoingState;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.StoreCopy;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.log.Log;
+import dev.varve.storage.maintenance.Flusher;
 import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.manifest.ReplayStart;
 import dev.varve.storage.versions.Applier;
@@ -27,31 +28,40 @@ final class StateCopies {
         this.upkeep = upkeep;
     }
 
-    /**
-     * See {@link StateMachine#copyTo}.
-     *
-     * <p>A flush within an entry writes the first half of the entry to a table. Its revision hides that half until the
-     * other half follows. In the copy another write would get this revision, and show it. So this flushes between two
-     * entries.
-     */
+    /** See {@link StateMachine#copyTo}. */
     long copyTo(Path target) throws IOException {
-        try (VersionEditor.Pinned pinned = applier.betweenEntries(() -> {
-            applier.freeze();
-            upkeep.background().flusher().awaitFlushed();
-            return upkeep.background().editor().pin();
-        })) {
+        try (VersionEditor.Pinned pinned = pinFresh()) {
             new StoreCopy(directory.environment(), directory.path(), log.segments(), pinned.state()).write(target);
             ReplayStart checkpoint = pinned.state().replayStart();
             return checkpoint == null ? 0 : checkpoint.revision();
         }
     }
 
-    /** See {@link StateMachine#sendCheckpoint}. */
-    OutgoingState sendCheckpoint() throws IOException {
-        try (VersionEditor.Pinned pinned = upkeep.background().editor().pin()) {
-            ManifestState sent = pinned.state().shipped();
-            log.seal(Set.copyOf(sent.segments()));
-            return OutgoingState.link(directory.environment().files(), directory.path(), sent);
+    /** See {@link StateMachine#hold}. */
+    HeldFiles hold(String name, boolean fresh) throws IOException {
+        try (VersionEditor.Pinned pinned =
+                fresh ? pinFresh() : upkeep.background().editor().pin()) {
+            ManifestState held = pinned.state().shipped();
+            log.seal(Set.copyOf(held.segments()));
+            return HeldFiles.link(directory.environment(), directory.path(), name, held);
         }
+    }
+
+    /**
+     * Makes a checkpoint of everything that has been applied, and pins its files.
+     *
+     * <p>A flush within an entry writes the first half of the entry to a table. Its revision hides that half until the
+     * other half follows. In a copy another write would get this revision, and show it. So this flushes between two
+     * entries, while writes wait. An earlier flush, during which writes go on, keeps that pause short.
+     */
+    private VersionEditor.Pinned pinFresh() throws IOException {
+        Flusher flusher = upkeep.background().flusher();
+        applier.freeze();
+        flusher.awaitFrozenSoFar();
+        return applier.betweenEntries(() -> {
+            applier.freeze();
+            flusher.awaitFlushed();
+            return upkeep.background().editor().pin();
+        });
     }
 }

@@ -1,8 +1,8 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.compaction.CompactionPicker;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.LogOwner;
-import dev.varve.storage.files.OutgoingState;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
@@ -70,6 +70,7 @@ public final class StateMachine implements Closeable {
     private final Upkeep upkeep = new Upkeep();
     private final UserChanges users = new UserChanges();
     private final StateCopies copies;
+    private final Holds holds;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
     StateMachine(StoreDirectory directory, StateOptions options, LogOwner owner, StateListener listener)
@@ -106,6 +107,7 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
+        this.holds = new Holds(log);
         try {
             applier.endReplay();
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {
@@ -142,6 +144,7 @@ public final class StateMachine implements Closeable {
                     mergePacer,
                     damages,
                     () -> {
+                        holds.look();
                         flushDeletes();
                         upkeep.releaseTruncated(log, () -> lastCheckpoint().appliedIndex());
                         idleFlush.look();
@@ -343,11 +346,21 @@ public final class StateMachine implements Closeable {
     }
 
     /**
-     * Links the files of the last checkpoint under second names, so that another member of the group can fetch them
-     * while this store goes on. Close it before you call this again.
+     * Keeps the files of a checkpoint readable while the store goes on. The hold lasts until it or the store is closed.
+     *
+     * @param name names the directory of the links; an earlier hold of this name ends
+     * @param fresh false for the last checkpoint, which may be old or have half an entry in a table. True for a backup:
+     *     a new checkpoint has all applied entries, and writes wait for its flush. Such a hold also ends after five
+     *     minutes without use, and when the disk has space for less than 128 MiB of log
+     * @throws dev.varve.storage.io.IoErrors.DiskFullException if the disk lacks space for the hold
      */
-    public OutgoingState sendCheckpoint() throws IOException {
-        return copies.sendCheckpoint();
+    public HeldFiles hold(String name, boolean fresh) throws IOException {
+        return holds.add(name, fresh, () -> copies.hold(name, fresh));
+    }
+
+    /** Returns a reader of the entries that are applied and fsynced now. May fsync the log. */
+    public DurableEntries durableEntries() throws IOException {
+        return new DurableEntries(log, versions, applier);
     }
 
     // ------------------------------------------------------------------------------------------------------ parts
@@ -456,6 +469,7 @@ public final class StateMachine implements Closeable {
      * counts only if it is the last edit, so this first ends the threads that write to the manifest.
      */
     public void closeInOrder() throws IOException {
+        holds.close();
         upkeep.close();
         log.end();
         Segment last = log.activeSegment();
@@ -465,6 +479,7 @@ public final class StateMachine implements Closeable {
     /** Closes the files without writing anything. */
     @Override
     public void close() throws IOException {
+        holds.close();
         upkeep.close();
         List<Closeable> files = new ArrayList<>(versions.current().tables().all());
         files.add(visible);

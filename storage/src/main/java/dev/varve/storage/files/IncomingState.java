@@ -2,16 +2,10 @@ package dev.varve.storage.files;
 
 import dev.varve.storage.files.ShippedState.ShippedFile;
 import dev.varve.storage.format.CorruptionException;
-import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
-import dev.varve.storage.index.BlockCache;
-import dev.varve.storage.index.TableInfo;
-import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
-import dev.varve.storage.log.CompleteSegment;
 import dev.varve.storage.log.LogCopy;
-import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.VoteFile;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestState;
@@ -46,7 +40,6 @@ public final class IncomingState implements Closeable {
     /** Bytes that are written between two syncs, so that each keeps the disk busy for a moment only. */
     private static final int SYNC_BYTES = 4 << 20;
 
-    private static final int CACHE_BYTES = 1 << 20;
     private static final int PIECE_BYTES = 1 << 20;
     private static final String PARTIAL = "partial";
 
@@ -126,7 +119,7 @@ public final class IncomingState implements Closeable {
             return false;
         }
         try {
-            verify(file, data);
+            ShippedState.verify(files, data, contents.state(), file.name());
         } catch (CorruptionException e) {
             logger.warn("{} is fetched again, since the store's own copy is damaged: {}", file.name(), e.getMessage());
             return false;
@@ -215,7 +208,7 @@ public final class IncomingState implements Closeable {
         sync();
         close();
         try {
-            verify(file, partial);
+            ShippedState.verify(files, partial, contents.state(), file.name());
         } catch (CorruptionException e) {
             files.delete(partialPath(file));
             throw e;
@@ -228,23 +221,6 @@ public final class IncomingState implements Closeable {
     private void link(Path file, Path name) throws IOException {
         if (!files.link(file, name)) {
             throw new IOException("the file system of " + data + " does not support hard links");
-        }
-    }
-
-    private void verify(ShippedFile file, Path where) throws IOException {
-        ManifestState state = contents.state();
-        FileName name = file.name();
-        if (name.kind() != FileKind.TABLE) {
-            CompleteSegment.verify(files, where, state.storeId(), name);
-            return;
-        }
-        TableInfo info = state.tables().stream()
-                .filter(table -> table.id() == name.id())
-                .findFirst()
-                .orElseThrow(() -> new CorruptionException(name.toString(), 0, "the checkpoint has no such table"));
-        BlockCache cache = new BlockCache(CACHE_BYTES, Long.MAX_VALUE);
-        try (TableReader table = new TableReader(files, where, state.storeId(), info, new SegmentSet(), cache)) {
-            table.verify();
         }
     }
 

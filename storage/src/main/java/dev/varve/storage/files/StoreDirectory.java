@@ -324,7 +324,7 @@ public final class StoreDirectory implements Closeable {
             remove(segment.name());
         }
         if (names.contains(FileName.OUTGOING)) {
-            OutgoingState.remove(files(), path);
+            removeAll(path.resolve(FileName.OUTGOING));
         }
         if (names.contains(FileName.HELD)) {
             removeAll(path.resolve(FileName.HELD));

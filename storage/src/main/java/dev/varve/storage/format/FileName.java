@@ -24,7 +24,7 @@ public record FileName(FileKind kind, long id) {
     public static final String ADMIN_SECRET = "admin-secret";
     /** The directory for files that are being fetched from another member. It is kept until the fetch is complete. */
     public static final String INCOMING = "incoming";
-    /** The directory for files that are being sent to another member. Opening a store removes it. */
+    /** Where earlier versions kept the files that they sent to another member. Opening a store removes it. */
     public static final String OUTGOING = "outgoing";
     /**
      * The directory of hard links that keep files alive. It has one subdirectory for each purpose. Opening a store

@@ -15,9 +15,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -81,6 +84,21 @@ public final class DiskFileSystem implements FileSystem {
     }
 
     @Override
+    public boolean isDirectory(Path path) {
+        return Files.isDirectory(path);
+    }
+
+    @Override
+    public long sizeBytes(Path file) throws IOException {
+        return Files.size(file);
+    }
+
+    @Override
+    public long modifiedMicros(Path file) throws IOException {
+        return Files.getLastModifiedTime(file).to(TimeUnit.MICROSECONDS);
+    }
+
+    @Override
     public List<String> list(Path directory) throws IOException {
         String[] names = directory.toFile().list(); // Creates no Path per name, but hides the cause of an error.
         if (names != null) {
@@ -93,6 +111,20 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public void createDirectories(Path directory) throws IOException {
+        createDirectory(directory);
+    }
+
+    @Override
+    public void createPrivateDirectory(Path directory) throws IOException {
+        if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            createDirectory(
+                    directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        } else {
+            createDirectory(directory);
+        }
+    }
+
+    private void createDirectory(Path directory, FileAttribute<?>... attributes) throws IOException {
         Path absolute = directory.toAbsolutePath();
         if (Files.isDirectory(absolute)) {
             return;
@@ -102,7 +134,7 @@ public final class DiskFileSystem implements FileSystem {
             createDirectories(parent);
         }
         try {
-            Files.createDirectory(absolute);
+            Files.createDirectory(absolute, attributes);
         } catch (FileSystemException e) {
             throw parent == null ? e : cause(e, parent, 1);
         }

@@ -31,11 +31,42 @@ public interface FileSystem {
     /** True if the file or directory exists. */
     boolean exists(Path path) throws IOException;
 
+    /** True if the path is an existing directory. By default, a directory exists as soon as it has a file. */
+    default boolean isDirectory(Path path) throws IOException {
+        return !list(path).isEmpty();
+    }
+
+    /**
+     * Returns the size of a file.
+     *
+     * @throws java.nio.file.NoSuchFileException if the file does not exist
+     */
+    default long sizeBytes(Path file) throws IOException {
+        try (StoreFile opened = openForRead(file)) {
+            return opened.size();
+        }
+    }
+
+    /**
+     * Returns when a file's contents were last changed, in microseconds since 1970; 0 if the file system does not
+     * record that. All names of a file have the same time.
+     *
+     * @throws java.nio.file.NoSuchFileException if the file does not exist
+     */
+    default long modifiedMicros(Path file) throws IOException {
+        return 0;
+    }
+
     /** Returns the sorted names (not paths) of a directory's entries. */
     List<String> list(Path directory) throws IOException;
 
     /** Creates a directory and its missing parents durably. Does nothing if the directory exists. */
     void createDirectories(Path directory) throws IOException;
+
+    /** Like {@link #createDirectories}, but the last directory is created with mode 0700 where there are modes. */
+    default void createPrivateDirectory(Path directory) throws IOException {
+        createDirectories(directory);
+    }
 
     /** Deletes a file or an empty directory. Open {@link StoreFile}s of a file stay usable. */
     void delete(Path file) throws IOException;

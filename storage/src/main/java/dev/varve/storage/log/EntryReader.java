@@ -90,7 +90,8 @@ final class EntryReader {
                 unsalted(scanner.payload(), segment.id(), offset + RecordHeader.BYTES));
     }
 
-    private static ByteBuffer unsalted(ByteBuffer payload, long segmentId, int base) {
+    /** Returns a copy of frames from a segment, with plain checksums. */
+    static ByteBuffer unsalted(ByteBuffer payload, long segmentId, int base) {
         ByteBuffer copy = ByteBuffer.allocate(payload.limit()).order(ByteOrder.LITTLE_ENDIAN);
         copy.put(payload.duplicate()).flip();
         LogWriter.salt(copy, 0, copy.limit(), segmentId, base);

@@ -1,5 +1,7 @@
 package dev.varve.storage.log;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
@@ -92,6 +94,23 @@ public final class EntryScanner {
         ByteBuffer payload = window.slice(offset - windowStart + RecordHeader.BYTES, length - RecordHeader.BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN);
         return FrameCursor.salted(payload, current.id(), offset + RecordHeader.BYTES);
+    }
+
+    /**
+     * Returns a verified copy of the current entry, with plain checksums.
+     *
+     * @param header the result of the last move
+     */
+    public LogEntry entry(RecordHeader header) throws IOException {
+        FrameCursor frames = frames();
+        while (frames.next()) {
+            // next() verifies the frame.
+        }
+        ByteBuffer plain = EntryReader.unsalted(
+                window.slice(offset - windowStart + RecordHeader.BYTES, length - RecordHeader.BYTES),
+                requireNonNull(segment).id(),
+                offset + RecordHeader.BYTES);
+        return new LogEntry(header.type(), index, header.term(), header.timeMicros(), header.firstRevision(), plain);
     }
 
     /** Makes the next bytes of the segment available in the window. */

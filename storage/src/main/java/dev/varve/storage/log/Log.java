@@ -47,6 +47,9 @@ public final class Log implements Closeable {
     /** Every entry up to this index is on the device. Written under this. */
     private volatile long durableIndex;
 
+    /** The last entry that {@link #seal} has written ahead of its group. Guarded by the commit lock. */
+    private long writtenBySeal;
+
     /** Receives the entries that are read when the log is opened. */
     @FunctionalInterface
     public interface Replay {
@@ -167,7 +170,11 @@ public final class Log implements Closeable {
      * commit lock.
      */
     void write(LogWriter.Batch batch, boolean force, int writes, long index) throws IOException {
-        writer.write(batch, force, writes);
+        try {
+            writer.write(batch, force, writes);
+        } catch (LogFailedException e) {
+            throw index - writes < writtenBySeal ? new OutcomeUnknownException(e) : e;
+        }
         lastIndex = index;
         if (force) {
             raiseDurableIndex(index);
@@ -299,19 +306,26 @@ public final class Log implements Closeable {
 
     /**
      * Seals the last segment if it is one of the given ones, so that all of them are complete and never change again.
-     * Durable on return.
+     * Durable on return. Waits for a running commit, and so perhaps for a flush.
      *
      * @throws dev.varve.storage.io.IoErrors.DiskFullException if there is no space for another segment
      */
     public void seal(Set<Long> segmentIds) throws IOException {
+        commitLock.lock(); // On a single node, no group may be between its take and its write.
         appendLock.lock();
         try {
             if (segmentIds.contains(writer.active().id())) {
                 writer.seal(state);
+            }
+            // The seal of an earlier segment may still wait in the pending group.
+            if (writer.pendingBytes() > 0) {
+                writer.throwIfFailed();
+                writtenBySeal = state.lastIndex();
                 commitAppended();
             }
         } finally {
             appendLock.unlock();
+            commitLock.unlock();
         }
     }
 

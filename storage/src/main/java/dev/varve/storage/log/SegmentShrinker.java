@@ -38,7 +38,14 @@ public final class SegmentShrinker {
         if (!allocator.fitSpare(storedBytes, false)) {
             return false;
         }
-        log.seal(Set.of(before.id()));
+        if (!log.commitLock().tryLock()) { // The commit may wait for the flusher, on whose thread this runs.
+            return false;
+        }
+        try {
+            log.seal(Set.of(before.id()));
+        } finally {
+            log.commitLock().unlock();
+        }
         return writer.active() != before;
     }
 

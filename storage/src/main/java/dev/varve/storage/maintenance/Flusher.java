@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -135,10 +136,19 @@ public final class Flusher implements AutoCloseable {
 
     /** Waits until no memtable is frozen. */
     public void awaitFlushed() throws IOException {
+        awaitNone(frozen -> true);
+    }
+
+    /** Waits until the memtables that are frozen now have been flushed. Does not wait for later ones. */
+    public void awaitFrozenSoFar() throws IOException {
+        awaitNone(versions.current().frozen()::contains);
+    }
+
+    private void awaitNone(Predicate<Version.Frozen> awaited) throws IOException {
         lock.lock();
         try {
             changed.signalAll();
-            while (!versions.current().frozen().isEmpty()) {
+            while (versions.current().frozen().stream().anyMatch(awaited)) {
                 IOException cause = failure;
                 if (cause != null) {
                     throw new IOException("the flush failed: " + cause.getMessage(), cause);

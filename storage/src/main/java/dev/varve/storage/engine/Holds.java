@@ -1,0 +1,115 @@
+package dev.varve.storage.engine;
+
+import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.log.Log;
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The holds of an open store. A hold keeps deleted files on the disk, so the hold of a backup ends when nobody reads it
+ * or the disk fills up. All holds end when the store closes. Thread-safe.
+ */
+final class Holds implements AutoCloseable {
+
+    private static final Logger logger = LoggerFactory.getLogger(Holds.class);
+
+    private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+    /** With space for less log than this, no files are held for a backup. Equals two usual segments. */
+    private static final long LEAST_ROOM_BYTES = 128L << 20;
+
+    private static final String NO_ROOM =
+            "the disk has space for less than " + (LEAST_ROOM_BYTES >> 20) + " MiB of log";
+
+    private record Hold(HeldFiles files, boolean forBackup) {}
+
+    /** Makes the links of a hold. */
+    @FunctionalInterface
+    interface Linking {
+        HeldFiles link() throws IOException;
+    }
+
+    private final Log log;
+    private final Map<String, Hold> holds = new ConcurrentHashMap<>();
+
+    /** Held while a hold is made, so that the store does not close meanwhile. */
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** Guarded by the lock. */
+    private boolean closed;
+
+    Holds(Log log) {
+        this.log = log;
+    }
+
+    /** Makes a hold. Ends an earlier hold of the same name. */
+    HeldFiles add(String name, boolean forBackup, Linking linking) throws IOException {
+        lock.lock();
+        try {
+            if (closed) {
+                throw new IOException("the store is closed");
+            }
+            if (forBackup && lacksRoom()) {
+                throw new IoErrors.DiskFullException(NO_ROOM + ", and a backup would keep deleted files on it");
+            }
+            Hold earlier = holds.remove(name);
+            if (earlier != null) {
+                earlier.files.end("a new hold has replaced it");
+            }
+            HeldFiles files = linking.link();
+            holds.put(name, new Hold(files, forBackup));
+            return files;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private boolean lacksRoom() {
+        return log.space().room() < LEAST_ROOM_BYTES;
+    }
+
+    /** Ends the holds of backups that are unused or fill the disk. To be called about once a second. */
+    void look() {
+        holds.forEach((name, hold) -> {
+            if (hold.files.hasEnded()) {
+                holds.remove(name, hold);
+            } else if (hold.forBackup && hold.files.idleNanos() >= IDLE_NANOS) {
+                withdraw(hold, "it was not used for five minutes");
+            } else if (hold.forBackup && lacksRoom()) {
+                withdraw(hold, NO_ROOM);
+            }
+        });
+    }
+
+    private static void withdraw(Hold hold, String reason) {
+        logger.warn("releasing the files of an unfinished backup: {}", reason);
+        end(hold, reason);
+    }
+
+    private static void end(Hold hold, String reason) {
+        try {
+            hold.files.end(reason);
+        } catch (IOException e) {
+            logger.warn("cannot remove held files; they are removed when the store is reopened: {}", e.getMessage());
+        }
+    }
+
+    /** Waits for a hold that is being made, and ends all holds. */
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            closed = true;
+            holds.values().forEach(hold -> end(hold, "the store was closed"));
+            holds.clear();
+        } finally {
+            lock.unlock();
+        }
+    }
+}
