@@ -12,6 +12,7 @@ module dev.varve.cli {
     requires info.picocli;
     requires java.management;
     requires me.tongfei.progressbar;
+    requires org.apache.commons.compress;
     requires org.jline.reader;
     requires org.jline.terminal;
     requires org.slf4j;

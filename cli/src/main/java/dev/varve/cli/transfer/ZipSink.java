@@ -11,9 +11,7 @@ import org.jspecify.annotations.Nullable;
 /** A zip file. The entries have no time of their own, so that the same store gives the same bytes. */
 final class ZipSink implements Sink {
 
-    private static final LocalDateTime NO_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
-    /** The same as it stands in the file. */
-    static final int NO_TIME_DOS = 0x0021_0000;
+    static final LocalDateTime NO_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
 
     private final PartFile file;
     private final ZipOutputStream zip;

@@ -4,49 +4,55 @@ import dev.varve.cli.Failure;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
-import java.util.zip.DataFormatException;
-import java.util.zip.Inflater;
+import org.apache.commons.compress.archivers.zip.UnicodePathExtraField;
+import org.apache.commons.compress.archivers.zip.UnixStat;
+import org.apache.commons.compress.archivers.zip.ZipArchiveEntry;
+import org.apache.commons.compress.archivers.zip.ZipFile;
 import org.jspecify.annotations.Nullable;
 
-/** The files of a zip file, in the order of its directory, under the keys that they would have in a directory. */
+/**
+ * The files of a zip file, in the order of its directory, under the keys that they would have in a directory.
+ *
+ * <p>Commons Compress reads the format. The JDK's own reader does not tell which entries are links or how their names
+ * are encoded, and it refuses a whole file because of one entry. This class adds the checks that the library leaves to
+ * its caller: the end of the directory, and the size and checksum of each entry.
+ */
 final class ZipSource implements Source {
 
-    /** Of DOS, OS/2, NTFS and VFAT, where a backslash separates the parts of a path and cannot be in a name. */
+    /** DOS, OS/2, NTFS and VFAT. There a backslash separates the parts of a path, and cannot be in a name. */
     private static final List<Integer> BACKSLASH_SYSTEMS = List.of(0, 6, 10, 14);
 
-    private static final int ENCRYPTED = 1;
-    private static final int UTF8_NAME = 1 << 11;
-    private static final int STORED = 0;
-    private static final int DEFLATED = 8;
-
-    /** So many bytes, at most, does one byte of deflated data stand for. */
-    private static final long DEFLATE_RATIO_MAX = 1032;
-
-    private static final int TYPE_MASK = 0xF000;
-    private static final int SYMBOLIC_LINK = 0xA000;
-    private static final int DIRECTORY = 0x4000;
-
-    private static final int LOCAL_SIGNATURE = 0x04034B50;
-    private static final int LOCAL_BYTES = 30;
-
-    /** What Windows has in western Europe. It agrees with 437, the one of the standard, in all letters of that. */
+    /** The code page of Windows in western Europe. It has all letters of 437, the code page of the standard. */
     private static final Charset DOS_NAMES = Charset.forName("IBM850");
 
-    private record Found(byte[] key, ZipDirectory.Entry entry) {}
+    /** The signatures of the record that follows the directory (APPNOTE.TXT 6.3.10, 4.3.14 and 4.3.16). */
+    private static final int END = 0x06054B50;
+
+    private static final int END_64 = 0x06064B50;
+
+    private static final Duration ZONE_OFFSET_MAX = Duration.ofHours(14);
+    private static final String DAMAGED = "its directory is damaged";
+    private static final String SPLIT = "it is one of several parts. Join them first ('zip -s 0 FILE --out WHOLE.zip')";
+
+    private record Found(byte[] key, ZipArchiveEntry entry) {}
 
     private final Path file;
-    private final FileChannel channel;
+    private final ZipFile zip;
     private final byte[] prefix;
     private final List<Found> files = new ArrayList<>();
     private final PassedOver passedOver = new PassedOver();
@@ -59,51 +65,94 @@ final class ZipSource implements Source {
     ZipSource(Path file, byte[] prefix) throws IOException {
         this.file = file;
         this.prefix = prefix;
-        this.channel = FileChannel.open(file);
+        FileChannel channel = FileChannel.open(file);
         try {
-            for (ZipDirectory.Entry entry : ZipDirectory.read(channel)) {
-                add(entry);
-            }
-        } catch (Failure e) {
-            channel.close();
-            throw new Failure("The file " + file + " is not a zip file, or is damaged: " + e.getMessage() + ".", e);
+            this.zip = open(channel);
+            zip.getEntries().asIterator().forEachRemaining(this::add);
+            this.bytes =
+                    files.stream().mapToLong(found -> found.entry().getSize()).sum();
+            this.fingerprint = "zip of " + files.size() + " entries, " + Files.size(file) + " bytes, "
+                    + Files.getLastModifiedTime(file).toMillis();
         } catch (IOException | RuntimeException e) {
             channel.close();
             throw e;
         }
-        this.bytes = files.stream().mapToLong(found -> found.entry().bytes()).sum();
-        this.fingerprint = "zip of " + files.size() + " entries, " + Files.size(file) + " bytes, "
-                + Files.getLastModifiedTime(file).toMillis();
     }
 
-    private void add(ZipDirectory.Entry entry) {
+    /** Reads the directory. Local headers are read only with their entries, so damage in one affects no other. */
+    private ZipFile open(FileChannel channel) throws IOException {
+        ZipFile opened;
+        try {
+            opened = ZipFile.builder()
+                    .setSeekableByteChannel(channel)
+                    .setIgnoreLocalFileHeader(true)
+                    .setUseUnicodeExtraFields(false)
+                    .get();
+        } catch (IOException | RuntimeException e) {
+            throw notZip(whyNotOpened(e), e);
+        }
+        // The library stops silently at the first header without the right signature, and leaves the channel after
+        // those four bytes. Unless they begin the end record, entries are missing.
+        ByteBuffer end = ByteBuffer.allocate(20).order(ByteOrder.LITTLE_ENDIAN);
+        channel.read(end, channel.position() - Integer.BYTES);
+        int disk = switch (end.getInt(0)) {
+            case END -> end.getShort(4);
+            case END_64 -> end.getInt(16);
+            default -> throw notZip(DAMAGED, null);
+        };
+        if (disk > 0) {
+            throw notZip(SPLIT, null);
+        }
+        return opened;
+    }
+
+    private String whyNotOpened(Exception e) {
+        if (String.valueOf(e.getCause()).endsWith("not a ZIP archive")) {
+            return "it has no directory at its end, so a part may be missing";
+        }
+        String firstPart = String.valueOf(file.getFileName()).replaceFirst("(\\.[^.]*)?$", ".z01");
+        return Files.exists(file.resolveSibling(firstPart)) ? SPLIT : DAMAGED;
+    }
+
+    private void add(ZipArchiveEntry entry) {
         byte[] key = key(entry);
-        int type = entry.mode() & TYPE_MASK;
-        if (key.length == 0 || key[key.length - 1] == '/' || type == DIRECTORY) {
+        int type = entry.getUnixMode() & UnixStat.FILE_TYPE_FLAG;
+        if (key.length == 0 || key[key.length - 1] == '/' || type == UnixStat.DIR_FLAG) {
             return;
         }
-        if (type == SYMBOLIC_LINK) { // An entry of any other type has content, as what came from a pipe.
+        if (entry.isUnixSymlink()) { // An entry of any other type has content, such as one that came from a pipe.
             passedOver.special();
         } else if (!passedOver.isOfMac(key)) {
             files.add(new Found(Prefix.add(prefix, key), entry));
         }
     }
 
-    private byte[] key(ZipDirectory.Entry entry) {
-        byte[] name = entry.unicodeName() != null ? entry.unicodeName() : entry.name();
+    private byte[] key(ZipArchiveEntry entry) {
+        byte[] name = entry.getRawName();
+        if (entry.getExtraField(UnicodePathExtraField.UPATH_ID) instanceof UnicodePathExtraField unicode
+                && unicode.getUnicodeName().length > 0) {
+            name = unicode.getUnicodeName();
+        }
         if (EntryJson.utf8(name) == null) {
             name = new String(name, DOS_NAMES).getBytes(StandardCharsets.UTF_8);
             dosNames++;
         }
-        // The keys of an export stand in its zip file as they are. It is known by the time that it gives to all
-        // entries.
-        boolean exported = entry.time() == ZipSink.NO_TIME_DOS && (entry.flags() & UTF8_NAME) != 0;
-        if (BACKSLASH_SYSTEMS.contains(entry.system()) && !exported) {
+        if (BACKSLASH_SYSTEMS.contains(entry.getVersionMadeBy() >> Byte.SIZE) && !isExported(entry)) {
             for (int i = 0; i < name.length; i++) {
                 name[i] = name[i] == '\\' ? (byte) '/' : name[i];
             }
         }
         return name;
+    }
+
+    /**
+     * Returns whether {@link ZipSink} wrote the entry, whose name is then the key itself. An export gives one local
+     * time to all entries, in any time zone.
+     */
+    private static boolean isExported(ZipArchiveEntry entry) {
+        long noTimeMillis = ZipSink.NO_TIME.toInstant(ZoneOffset.UTC).toEpochMilli();
+        return Math.abs(entry.getTime() - noTimeMillis) <= ZONE_OFFSET_MAX.toMillis()
+                && entry.getGeneralPurposeBit().usesUTF8ForNames();
     }
 
     @Override
@@ -127,11 +176,11 @@ final class ZipSource implements Source {
     }
 
     private void check(Found found) {
-        int method = found.entry().method();
-        if ((found.entry().flags() & ENCRYPTED) != 0) {
+        int method = found.entry().getMethod();
+        if (found.entry().getGeneralPurposeBit().usesEncryption()) {
             throw unreadable(found, "is encrypted");
         }
-        if (method != STORED && method != DEFLATED) {
+        if (method != ZipArchiveEntry.STORED && method != ZipArchiveEntry.DEFLATED) {
             throw unreadable(found, "is compressed with " + method(method) + ", which import does not support");
         }
     }
@@ -158,60 +207,38 @@ final class ZipSource implements Source {
         return new Item(
                 ordinal,
                 found.key(),
-                found.entry().bytes(),
-                found.entry().bytes(),
-                (int) checksum.getValue() ^ found.entry().crc(),
+                found.entry().getSize(),
+                found.entry().getSize(),
+                (int) (checksum.getValue() ^ found.entry().getCrc()),
                 () -> value(found));
     }
 
+    /**
+     * Reads at most the size that the directory states, which the importer has checked against its limit. The array
+     * grows with the bytes that really come, so neither a false size nor a zip bomb takes more memory than that.
+     */
     private byte[] value(Found found) throws IOException {
-        ZipDirectory.Entry entry = found.entry();
+        ZipArchiveEntry entry = found.entry();
         check(found);
-        ByteBuffer local = read(found, entry.offset(), LOCAL_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        if (local.getInt(0) != LOCAL_SIGNATURE) {
-            throw damaged(found);
+        byte[] value;
+        try (InputStream content = content(entry)) {
+            value = content.readNBytes(Math.toIntExact(entry.getSize()));
+        } catch (ClosedChannelException e) {
+            throw e; // The import is being stopped.
+        } catch (IOException | RuntimeException e) {
+            throw new Failure(damaged(found), e);
         }
-        if (entry.bytes() > Math.min(entry.packedBytes() * DEFLATE_RATIO_MAX, Integer.MAX_VALUE - 8)) {
-            throw damaged(found);
-        }
-        long dataAt = entry.offset() + LOCAL_BYTES + (local.getShort(26) & 0xFFFF) + (local.getShort(28) & 0xFFFF);
-        byte[] packed = read(found, dataAt, entry.packedBytes()).array();
-        byte[] value = entry.method() == STORED ? packed : inflate(found, packed);
         CRC32 crc = new CRC32();
         crc.update(value);
-        if (value.length != entry.bytes() || (int) crc.getValue() != entry.crc()) {
-            throw damaged(found);
+        if (value.length != entry.getSize() || crc.getValue() != entry.getCrc()) {
+            throw new Failure(damaged(found));
         }
         return value;
     }
 
-    private ByteBuffer read(Found found, long offset, long length) throws IOException {
-        if (offset < 0 || length < 0 || length > Integer.MAX_VALUE - 8 || offset + length > channel.size()) {
-            throw damaged(found);
-        }
-        ByteBuffer bytes = ByteBuffer.allocate((int) length);
-        while (bytes.hasRemaining() && channel.read(bytes, offset + bytes.position()) >= 0) {
-            // On to the rest.
-        }
-        return bytes.flip();
-    }
-
-    private byte[] inflate(Found found, byte[] packed) {
-        byte[] value = new byte[(int) found.entry().bytes()];
-        try (Inflater inflater = new Inflater(true)) {
-            inflater.setInput(packed);
-            int length = 0;
-            while (length < value.length) {
-                int count = inflater.inflate(value, length, value.length - length);
-                if (count == 0 && (inflater.finished() || inflater.needsInput() || inflater.needsDictionary())) {
-                    throw damaged(found);
-                }
-                length += count;
-            }
-            return value;
-        } catch (DataFormatException e) {
-            throw damaged(found);
-        }
+    /** Opens an entry. The library reads the local header with shared state; its streams can be read in parallel. */
+    private synchronized InputStream content(ZipArchiveEntry entry) throws IOException {
+        return zip.getInputStream(entry);
     }
 
     private static String method(int number) {
@@ -226,17 +253,22 @@ final class ZipSource implements Source {
         };
     }
 
+    private Failure notZip(String why, @Nullable Exception cause) {
+        String message = "The file " + file + " is not a zip file, or is damaged: " + why + ".";
+        return cause == null ? new Failure(message) : new Failure(message, cause);
+    }
+
     private Failure unreadable(Found found, String why) {
         return new Failure("The entry " + Keys.show(found.key()) + " of " + file + " " + why
                 + ". Unpack the zip file, and import the directory.");
     }
 
-    private Failure damaged(Found found) {
-        return new Failure("The entry " + Keys.show(found.key()) + " of " + file + " is damaged.");
+    private String damaged(Found found) {
+        return "The entry " + Keys.show(found.key()) + " of " + file + " is damaged.";
     }
 
     @Override
     public void close() throws IOException {
-        channel.close();
+        zip.close();
     }
 }

@@ -13,13 +13,24 @@ import java.nio.ByteOrder;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
+import org.apache.commons.compress.archivers.zip.Zip64Mode;
+import org.apache.commons.compress.archivers.zip.ZipArchiveEntry;
+import org.apache.commons.compress.archivers.zip.ZipArchiveOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -168,5 +179,87 @@ class ZipSourceTest {
         both.put(program).put(zip).put("end".getBytes(UTF_8));
         both.order(ByteOrder.LITTLE_ENDIAN).putShort(both.limit() - 5, (short) 3);
         assertThat(read(open(both))).containsOnlyKeys("a", "b");
+    }
+
+    @Test
+    void aDamagedHeaderInTheDirectoryHidesNoEntries() throws IOException {
+        ByteBuffer zip = zip(UTF_8, "a", "b", "c");
+        zip.put(header(zip, 1), (byte) 0);
+        assertThatThrownBy(() -> open(zip)).isInstanceOf(Failure.class).hasMessageContaining("directory is damaged");
+    }
+
+    @Test
+    void aCutFileAndAPartOfASplitFileAreNamedAsSuch() throws IOException {
+        ByteBuffer zip = zip(UTF_8, "a", "b");
+        assertThatThrownBy(() -> open(Arrays.copyOf(bytes(zip), zip.limit() - 30)))
+                .hasMessageContaining("no directory at its end");
+        zip.putShort(zip.limit() - 18, (short) 1); // The number of this part.
+        assertThatThrownBy(() -> open(zip)).hasMessageContaining("one of several parts");
+        zip.putInt(header(zip, 1) + 42, 1 << 20); // An offset in an earlier, longer part.
+        Files.createFile(directory.resolve("in.z01"));
+        assertThatThrownBy(() -> open(zip)).hasMessageContaining("one of several parts");
+    }
+
+    @Test
+    void anEntryWithAFalseSizeOrChecksumIsDamagedAndTheOthersAreNot() throws IOException {
+        Map<Integer, List<Integer>> lies = Map.of(16, List.of(0), 24, List.of(10, 1 << 30, -2));
+        for (Map.Entry<Integer, List<Integer>> field : lies.entrySet()) {
+            for (int lie : field.getValue()) {
+                ByteBuffer zip = zip(UTF_8, "a".repeat(60_000), "good");
+                zip.putInt(header(zip, 0) + field.getKey(), lie);
+                try (ZipSource source = open(zip)) {
+                    assertThatThrownBy(Objects.requireNonNull(source.next()).value()::read)
+                            .isInstanceOf(Failure.class)
+                            .hasMessageEndingWith("is damaged.");
+                    assertThat(Objects.requireNonNull(source.next()).value().read())
+                            .asString(UTF_8)
+                            .isEqualTo("good");
+                }
+            }
+        }
+    }
+
+    @Test
+    @SuppressWarnings("PreferCharsetOverload") // That overload is private.
+    void zip64AndNamesInAUnicodeFieldAreRead() throws IOException {
+        Path file = directory.resolve("other.zip");
+        try (ZipArchiveOutputStream zip = new ZipArchiveOutputStream(file)) {
+            zip.setUseZip64(Zip64Mode.Always);
+            zip.setEncoding("IBM866");
+            zip.setCreateUnicodeExtraFields(ZipArchiveOutputStream.UnicodeExtraFieldPolicy.ALWAYS);
+            zip.putArchiveEntry(new ZipArchiveEntry("Київ/мапа"));
+            zip.write('x');
+            zip.closeArchiveEntry();
+        }
+        assertThat(read(new ZipSource(file, new byte[0]))).isEqualTo(Map.of("Київ/мапа", "x"));
+    }
+
+    @Test
+    void anExportFromAnyTimeZoneKeepsItsBackslashes() throws IOException {
+        for (int hours : List.of(-12, 0, 14)) {
+            ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+            try (ZipOutputStream zip = new ZipOutputStream(bytes, UTF_8)) {
+                ZipEntry entry = new ZipEntry("a\\b");
+                zip.putNextEntry(
+                        entry.setLastModifiedTime(FileTime.from(ZipSink.NO_TIME.toInstant(ZoneOffset.ofHours(hours)))));
+            }
+            assertThat(read(open(bytes.toByteArray()))).containsOnlyKeys("a\\b");
+        }
+    }
+
+    @Test
+    void manyThreadsReadValuesAtOnce() throws Exception {
+        String[] names =
+                IntStream.range(0, 3000).mapToObj(i -> "n".repeat(i % 50) + i).toArray(String[]::new);
+        try (ZipSource source = open(zip(UTF_8, names));
+                ExecutorService threads = Executors.newFixedThreadPool(8)) {
+            List<Future<byte[]>> values = new ArrayList<>();
+            for (Item item = source.next(); item != null; item = source.next()) {
+                values.add(threads.submit(item.value()::read));
+            }
+            for (int i = 0; i < names.length; i++) {
+                assertThat(values.get(i).get()).asString(UTF_8).isEqualTo(names[i]);
+            }
+        }
     }
 }
