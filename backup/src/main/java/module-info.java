@@ -18,4 +18,6 @@ module dev.varve.backup {
             dev.varve.cli;
     exports dev.varve.backup.source to
             dev.varve.cli;
+    exports dev.varve.backup.tasks to
+            dev.varve.cli;
 }

@@ -58,7 +58,7 @@ public final class Progress implements AutoCloseable {
      * What a bar says behind the name of its task. How much there is to do, and the time that is left, are shown only
      * where they are known, and a rate only of what is no time itself.
      */
-    static String render(long done, long max, Duration elapsed, String unit, long unitSize) {
+    public static String render(long done, long max, Duration elapsed, String unit, long unitSize) {
         StringBuilder line = new StringBuilder();
         if (max > 0) {
             double part = Math.min(1, (double) done / max);

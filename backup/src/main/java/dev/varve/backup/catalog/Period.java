@@ -1,10 +1,12 @@
 package dev.varve.backup.catalog;
 
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A period of which every moment can be restored: a backup, and the archived entries that follow it without a gap. A
@@ -22,6 +24,11 @@ public record Period(List<Backup> backups, List<PieceGroup> groups) {
 
     public long incarnation() {
         return backups.getFirst().incarnation();
+    }
+
+    /** The name of the timeline that has the entries; null if there are none. */
+    public @Nullable BackupName timeline() {
+        return groups.isEmpty() ? null : groups.getFirst().last().timeline();
     }
 
     /** The first moment that can be restored. */

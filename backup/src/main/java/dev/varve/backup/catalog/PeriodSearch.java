@@ -1,6 +1,7 @@
 package dev.varve.backup.catalog;
 
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
@@ -15,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -52,16 +54,15 @@ final class PeriodSearch {
             OpenRepository repository, List<Backup> backups, Set<String> without, List<DamagedObjectException> damage)
             throws IOException {
         PeriodSearch search = new PeriodSearch(repository, without, damage);
-        // Newest first. After a server was reset to an old copy, the first backup can lie on the old timeline, too. It
-        // belongs to the new timeline, which has the writes that followed it.
+        // After a server was reset to an old copy, a backup can lie on two timelines. It belongs to the newest one that
+        // had begun when it was made. Only if there is none does it join a later one.
         Set<Backup> free = new LinkedHashSet<>(backups);
         for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            int known = search.periods.size();
             search.scan(timeline, free);
-            search.periods
-                    .subList(known, search.periods.size())
-                    .forEach(p -> p.backups().forEach(free::remove));
+            search.periods.forEach(period -> own(period).forEach(free::remove));
         }
+        search.periods.replaceAll(period -> withoutOthers(period, free));
+        search.periods.forEach(period -> period.backups().forEach(free::remove));
         Map<List<Object>, List<Backup>> sameState = free.stream()
                 .collect(Collectors.groupingBy(
                         backup -> List.of(backup.incarnation(), backup.checkpoint()),
@@ -70,6 +71,23 @@ final class PeriodSearch {
         sameState.values().forEach(same -> search.periods.add(new Period(same, List.of())));
         search.periods.sort(Comparator.comparing(Period::to).thenComparingLong(Period::lastIndex));
         return search.periods;
+    }
+
+    /** Returns the backups of a period that were made since its timeline began. */
+    private static List<Backup> own(Period period) {
+        BackupName timeline = Objects.requireNonNull(period.timeline());
+        return period.backups().stream()
+                .filter(backup -> backup.name().compareTo(timeline) >= 0)
+                .toList();
+    }
+
+    /** Leaves out the backups that belong to an older timeline, unless the period has no others. */
+    private static Period withoutOthers(Period period, Set<Backup> free) {
+        Set<Backup> own = Set.copyOf(own(period));
+        List<Backup> kept = period.backups().stream()
+                .filter(backup -> own.contains(backup) || free.contains(backup))
+                .toList();
+        return kept.isEmpty() ? period : new Period(kept, period.groups());
     }
 
     private void scan(Timeline timeline, Set<Backup> backups) throws IOException {

@@ -2,6 +2,7 @@ package dev.varve.backup.repository;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
@@ -85,7 +86,7 @@ public final class OpenRepository {
     public static void requireEmpty(Repository repository) throws IOException {
         List<String> names = new ArrayList<>(repository.folders(""));
         repository.list("").forEach(object -> names.add(object.name()));
-        // File systems and file managers make such entries in an empty directory. The others are of a second command.
+        // File systems and file managers make such entries in an empty directory. A marker is that of a second command.
         names.removeIf(name -> name.startsWith(".") || name.equals("lost+found"));
         if (!names.isEmpty() && !names.contains(Marker.OBJECT)) {
             throw new BackupException(repository.location()
@@ -199,6 +200,18 @@ public final class OpenRepository {
                 .filter(Objects::nonNull)
                 .sorted()
                 .toList();
+    }
+
+    /** Returns the newest backup whose description can be read, or null. */
+    public @Nullable Backup newestBackup() throws IOException {
+        for (BackupName name : backupNames().reversed()) {
+            try {
+                return description(name).backup();
+            } catch (DamagedObjectException e) {
+                // Damage must not prevent further backups. 'backup list' and 'backup verify' report it.
+            }
+        }
+        return null;
     }
 
     /** Lists the stored files with their stored sizes in bytes. */

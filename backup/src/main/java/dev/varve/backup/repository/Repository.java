@@ -18,6 +18,9 @@ import java.util.List;
  */
 public interface Repository extends Closeable {
 
+    /** The folder of the locks of running commands. */
+    String LOCKS = "locks";
+
     /** Writes the bytes of an object. It may be called again for a retry, and does not close the stream. */
     @FunctionalInterface
     interface Contents {
@@ -71,6 +74,9 @@ public interface Repository extends Closeable {
             delete(name);
         }
     }
+
+    /** Makes durable what a listing of a folder shows. A killed command may have changed it without an fsync. */
+    default void sync(String folder) throws IOException {}
 
     /** Removes what killed commands have left of incomplete puts that were last written before a time. */
     default void removeLeftovers(Instant before) throws IOException {}

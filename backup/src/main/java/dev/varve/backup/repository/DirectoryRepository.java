@@ -1,0 +1,219 @@
+package dev.varve.backup.repository;
+
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Marker;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.Times;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.StoreFile;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
+
+/**
+ * A repository in a directory. Each object is a file. It is written under a temporary name, fsynced and renamed. A new
+ * directory has mode 0700.
+ */
+public final class DirectoryRepository implements Repository {
+
+    private static final Pattern TEMPORARY = Pattern.compile("\\.[0-9a-f]{16}\\.tmp");
+    private static final int BUFFER_BYTES = 128 << 10;
+
+    private final FileSystem files;
+    private final RandomGenerator random;
+    private final Path root;
+
+    /** Directories whose own entries this process has fsynced. It forgets them all when there are many. */
+    private final Set<Path> durable = ConcurrentHashMap.newKeySet();
+
+    public DirectoryRepository(Environment environment, Path directory) {
+        this.files = environment.files();
+        this.random = environment.random();
+        this.root = directory.toAbsolutePath();
+    }
+
+    @Override
+    public String location() {
+        return root.toString();
+    }
+
+    private Path folderOf(String name) {
+        return root.resolve(name.substring(0, Math.max(0, name.lastIndexOf('/'))));
+    }
+
+    @Override
+    public void put(String name, Contents contents) throws IOException {
+        Path folder = folderOf(name);
+        Path temporary = folder.resolve("." + HexFormat.of().toHexDigits(random.nextLong()) + ".tmp");
+        StoreFile file = create(name, folder, temporary);
+        try {
+            try (file) {
+                OutputStream out = new BufferedOutputStream(FileStreams.output(file), BUFFER_BYTES);
+                contents.writeTo(out);
+                out.flush();
+                file.sync();
+            }
+            files.rename(temporary, root.resolve(name));
+        } catch (IOException | RuntimeException e) {
+            try {
+                files.delete(temporary);
+            } catch (IOException suppressed) {
+                e.addSuppressed(suppressed);
+            }
+            throw e;
+        }
+        files.syncDirectory(folder);
+    }
+
+    private StoreFile create(String name, Path folder, Path temporary) throws IOException {
+        if (durable.contains(folder)) {
+            try {
+                return files.create(temporary);
+            } catch (NoSuchFileException e) {
+                durable.clear(); // A prune has removed the folder when it was empty.
+            }
+        }
+        if (!files.exists(root)) {
+            // Otherwise backups would go to the empty mount point of a disk that was unmounted meanwhile.
+            if (!name.equals(Marker.OBJECT)) {
+                throw new NoSuchFileException(root.toString());
+            }
+            files.createPrivateDirectory(root);
+        }
+        files.createDirectories(folder);
+        // A killed command may have made these directories without an fsync.
+        for (Path at = folder; !at.equals(root); at = Objects.requireNonNull(at.getParent())) {
+            files.syncDirectory(Objects.requireNonNull(at.getParent()));
+        }
+        if (durable.size() > 100) {
+            durable.clear();
+        }
+        durable.add(folder);
+        return files.create(temporary);
+    }
+
+    @Override
+    public InputStream get(String name) throws IOException {
+        if (name.equals(Marker.OBJECT) && files.exists(root) && !files.isDirectory(root)) {
+            throw new BackupException(root + " is a file. A repository is a directory.");
+        }
+        return FileStreams.input(files.openForRead(root.resolve(name)));
+    }
+
+    @Override
+    public List<Listed> list(String folder) throws IOException {
+        List<Listed> objects = new ArrayList<>();
+        Path directory = root.resolve(folder);
+        for (String name : entries(directory)) {
+            Path path = directory.resolve(name);
+            try {
+                if (!name.startsWith(".") && !files.isDirectory(path)) {
+                    objects.add(new Listed(
+                            folder.isEmpty() ? name : folder + "/" + name,
+                            files.sizeBytes(path),
+                            Times.ofMicros(files.modifiedMicros(path))));
+                }
+            } catch (NoSuchFileException e) {
+                // Another command has just deleted it.
+            }
+        }
+        return objects;
+    }
+
+    @Override
+    public List<String> folders(String folder) throws IOException {
+        List<String> folders = new ArrayList<>();
+        Path directory = root.resolve(folder);
+        for (String name : entries(directory)) {
+            if (files.isDirectory(directory.resolve(name))) {
+                folders.add(name);
+            }
+        }
+        return folders;
+    }
+
+    private List<String> entries(Path directory) throws IOException {
+        try {
+            return files.list(directory);
+        } catch (NoSuchFileException e) {
+            return List.of();
+        }
+    }
+
+    @Override
+    public void delete(String name) throws IOException {
+        deleteAll(List.of(name));
+    }
+
+    @Override
+    public void deleteAll(List<String> names) throws IOException {
+        Set<Path> folders = new LinkedHashSet<>();
+        for (String name : names) {
+            try {
+                files.delete(root.resolve(name));
+                folders.add(folderOf(name));
+            } catch (NoSuchFileException e) {
+                // It is gone, as the caller wants.
+            }
+        }
+        for (Path folder : folders) {
+            files.syncDirectory(folder);
+        }
+    }
+
+    @Override
+    public void sync(String folder) throws IOException {
+        Path directory = root.resolve(folder);
+        if (files.exists(directory)) {
+            files.syncDirectory(directory);
+        }
+    }
+
+    /** Also removes the empty folders of the log archive. */
+    @Override
+    public void removeLeftovers(Instant before) throws IOException {
+        for (String folder : folders("")) {
+            if (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, LOCKS)
+                    .contains(folder)) {
+                removeLeftovers(root.resolve(folder), Times.micros(before));
+            }
+        }
+    }
+
+    private void removeLeftovers(Path directory, long beforeMicros) throws IOException {
+        for (String name : entries(directory)) {
+            Path path = directory.resolve(name);
+            try {
+                if (TEMPORARY.matcher(name).matches()) {
+                    if (files.modifiedMicros(path) < beforeMicros) {
+                        files.delete(path);
+                    }
+                } else if ((BackupName.parse(name) != null || PieceName.isGroup(name)) && files.isDirectory(path)) {
+                    removeLeftovers(path, beforeMicros);
+                    if (entries(path).isEmpty()) {
+                        files.delete(path);
+                    }
+                }
+            } catch (NoSuchFileException | DirectoryNotEmptyException e) {
+                // Another command has just changed it.
+            }
+        }
+    }
+}

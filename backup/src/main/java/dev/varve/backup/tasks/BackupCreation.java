@@ -1,0 +1,183 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Description;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.Hold;
+import dev.varve.backup.source.HoldEndedException;
+import dev.varve.backup.source.UnavailableException;
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Makes one backup: takes a hold, copies the files that the repository lacks, and writes the description. An
+ * interrupted backup leaves its files, so that the next one continues. Not thread-safe.
+ */
+public final class BackupCreation {
+
+    /** How many holds in a row may end before one file is stored. */
+    private static final int HOLDS_MAX = 5;
+
+    /**
+     * A finished backup.
+     *
+     * @param repository where it is
+     * @param copiedFiles how many files the repository lacked
+     * @param copiedBytes their size in the store
+     */
+    public record Result(OpenRepository repository, Backup backup, int copiedFiles, long copiedBytes) {}
+
+    /** Is told of each checkpoint that is about to be copied, once the repository exists. */
+    @FunctionalInterface
+    interface HoldListener {
+        void held(Backup backup) throws IOException;
+    }
+
+    private final Destination destination;
+    private final List<BackupSource> sources;
+    private final Path workDirectory;
+    private final TaskContext context;
+    private final HoldListener onHold;
+    private int copiedFiles;
+    private long copiedBytes;
+
+    private BackupCreation(
+            Destination destination,
+            List<? extends BackupSource> sources,
+            Path workDirectory,
+            TaskContext context,
+            HoldListener onHold) {
+        this.destination = destination;
+        this.sources = List.copyOf(sources);
+        this.workDirectory = workDirectory;
+        this.context = context;
+        this.onHold = onHold;
+    }
+
+    /**
+     * Makes a backup. It writes nothing to the repository before a node has granted a hold.
+     *
+     * @param sources the nodes of one cluster, or one store. The node of the newest backup is preferred, since each
+     *     member has its own files
+     * @param workDirectory has room for the largest file of the store
+     */
+    public static Result create(
+            Destination destination, List<? extends BackupSource> sources, Path workDirectory, TaskContext context)
+            throws IOException {
+        return create(destination, sources, workDirectory, context, backup -> {});
+    }
+
+    /** Also tells a listener of each hold, so that a timeline can begin at once. */
+    static Result create(
+            Destination destination,
+            List<? extends BackupSource> sources,
+            Path workDirectory,
+            TaskContext context,
+            HoldListener onHold)
+            throws IOException {
+        return new BackupCreation(destination, sources, workDirectory, context, onHold).create();
+    }
+
+    private Result create() throws IOException {
+        OpenRepository existing = destination.find();
+        Backup newest = existing == null ? null : existing.newestBackup();
+        List<BackupName> names = existing == null ? List.of() : existing.backupNames();
+        HoldChoice choice = new HoldChoice(sources, newest, context);
+        try (Downloads downloads = new Downloads(context, workDirectory)) {
+            for (int fruitless = 1; ; fruitless++) {
+                Hold hold = choice.take();
+                String address = choice.address();
+                int copiedBefore = copiedFiles;
+                try {
+                    Description description = Description.of(
+                            hold.state(), hold.files(), address, hold.wallMicros(), hold.clusterMicros());
+                    if (!names.isEmpty()) {
+                        check(names.getLast(), description.backup());
+                    }
+                    return copy(hold, description, downloads);
+                } catch (UnavailableException e) {
+                    choice.giveUp(e);
+                } catch (HoldEndedException e) {
+                    fruitless = copiedFiles > copiedBefore ? 0 : fruitless;
+                    if (fruitless >= HOLDS_MAX) {
+                        throw e;
+                    }
+                    context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
+                } finally {
+                    context.release("the hold on " + address, hold);
+                }
+            }
+        }
+    }
+
+    private void check(BackupName newest, Backup next) throws IOException {
+        destination.checkIncarnation(newest.incarnation(), next.incarnation(), next.address());
+        if (next.time().plus(Duration.ofMinutes(1)).isBefore(newest.time())) {
+            context.progress()
+                    .note("The clock of " + next.address() + " shows " + Times.show(next.time())
+                            + ", but the newest backup is of " + Times.show(newest.time())
+                            + ". That one still counts as the latest. Check the clocks.");
+        }
+    }
+
+    private Result copy(Hold hold, Description description, Downloads downloads) throws IOException {
+        Backup backup = description.backup();
+        ClusterLevel.check(backup.level(), backup.address());
+        OpenRepository repository = open();
+        onHold.held(backup);
+        try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
+            List<BackupFile> missing = missing(repository, description);
+            long bytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
+            context.progress().begin("Copying", bytes, ProgressListener.Unit.BYTES);
+            for (BackupFile file : missing) {
+                downloads.fetch(hold, file, backup.address(), lock);
+                repository.write(file.object(), downloads::writeTo);
+                copiedFiles++;
+                copiedBytes += file.sizeBytes();
+            }
+            missing = missing(repository, description);
+            if (!missing.isEmpty()) {
+                throw new IOException("The object " + missing.getFirst().object()
+                        + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
+                        + " of the repository, and repeat the backup.");
+            }
+            repository.objects().sync(BackupFile.FOLDER);
+            lock.keep();
+            repository.write(backup.name().object(), description::writeTo);
+        }
+        return new Result(repository, backup, copiedFiles, copiedBytes);
+    }
+
+    private OpenRepository open() throws IOException {
+        OpenRepository repository = destination.find();
+        if (repository != null) {
+            return repository;
+        }
+        repository = OpenRepository.openOrCreate(
+                destination.repository(),
+                destination.cipher(),
+                context.environment().random());
+        context.progress()
+                .note("Created the repository " + destination.repository().location() + "."
+                        + (repository.isEncrypted()
+                                ? " It is encrypted. Keep a copy of the key elsewhere: a lost key loses all backups."
+                                : ""));
+        return repository;
+    }
+
+    private static List<BackupFile> missing(OpenRepository repository, Description description) throws IOException {
+        Map<BackupFile, Long> stored = repository.files();
+        return description.files().stream()
+                .filter(file -> !stored.containsKey(file))
+                .toList();
+    }
+}

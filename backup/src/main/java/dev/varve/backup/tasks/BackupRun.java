@@ -1,0 +1,301 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Period;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.BackupStatus;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Archives the log, makes backups, prunes, and reports its status. Three jobs do that, each on its own thread, so that
+ * neither a long backup nor a node that hangs delays the archive.
+ *
+ * <p>A job that fails is repeated for ever. Only a refusal before the first success ends the run, such as a wrong key,
+ * a missing right or another incarnation.
+ */
+public final class BackupRun {
+
+    /** The shortest time between two backups that begin a timeline. */
+    private static final Duration GAP_BACKUPS = Duration.ofMinutes(10);
+
+    private static final Duration RETRY_MAX = Duration.ofMinutes(10);
+    private static final Duration STOP_WAIT = Duration.ofSeconds(5);
+
+    /**
+     * When the jobs run.
+     *
+     * @param every the time between backups
+     * @param interval the time between requests for the log
+     * @param keep how long every moment stays restorable; null if nothing is pruned
+     */
+    public record Schedule(
+            Duration every, Duration interval, @Nullable Duration keep) {}
+
+    /**
+     * What the last reading of the catalog showed.
+     *
+     * @param anchored the timeline that was being archived, if a backup lies on it
+     */
+    private record Survey(BackupStatus status, @Nullable BackupName anchored) {}
+
+    private final Destination destination;
+    private final List<BackupSource> sources;
+    private final Schedule schedule;
+    private final Path workDirectory;
+    private final TaskContext context;
+    private final Job archiving;
+    private final Job backingUp;
+    private final Job pruning;
+    private final Job reporting;
+
+    /** Null until the repository exists and is open. */
+    private volatile @Nullable Opened opened;
+
+    private volatile @Nullable Survey survey;
+
+    private volatile boolean held;
+
+    /** Elapsed times; null means now. Only {@link #maintain} uses them. */
+    private @Nullable Duration backupDue;
+
+    private @Nullable Duration gapBackupDue;
+    private @Nullable Duration pruneDue;
+    private @Nullable Duration retryDue;
+    private int failures;
+    private boolean surveyDue;
+
+    private record Opened(OpenRepository repository, LogArchiver archiver) {}
+
+    public BackupRun(
+            Destination destination,
+            List<? extends BackupSource> sources,
+            Schedule schedule,
+            Path workDirectory,
+            TaskContext context) {
+        this.destination = destination;
+        this.sources = List.copyOf(sources);
+        this.schedule = schedule;
+        this.workDirectory = workDirectory;
+        this.context = context;
+        this.archiving = new Job("Archiving the log", context);
+        this.backingUp = new Job("The backup", context);
+        this.pruning = new Job("Pruning", context);
+        this.reporting = new Job("Reporting the status", context);
+    }
+
+    /** Runs until the thread is interrupted, and then throws {@link InterruptedIOException}. */
+    public void run() throws IOException {
+        List<Loop> loops = new ArrayList<>();
+        try {
+            // The first step comes before any backup, so that it can find a gap or a refusal.
+            backingUp.attempt(this::open, () -> true);
+            archive();
+            loops.add(new Loop("varve-backup-log", this::archive));
+            loops.add(new Loop("varve-backup-status", this::report));
+            loops.forEach(Loop::start);
+            while (true) {
+                maintain();
+                for (Loop loop : loops) {
+                    loop.check();
+                }
+                context.pause()
+                        .sleep(Duration.ofMillis(
+                                Math.min(1_000, schedule.interval().toMillis())));
+            }
+        } finally {
+            loops.forEach(loop -> loop.stop(STOP_WAIT));
+        }
+    }
+
+    private synchronized void open() throws IOException {
+        OpenRepository repository = opened == null ? destination.find() : null;
+        if (repository != null) {
+            opened = new Opened(repository, new LogArchiver(repository, destination, sources, context));
+        }
+    }
+
+    /** True once a node has accepted the command, and the repository has accepted the node. */
+    private boolean isAccepted() {
+        Opened open = opened;
+        return held || (open != null && open.archiver().hasContinued());
+    }
+
+    /** Archives one answer of the leader, and returns the time until the next one. */
+    public Duration archive() throws IOException {
+        Opened open = opened;
+        AtomicBoolean more = new AtomicBoolean();
+        if (open != null && open.archiver().position() != null) {
+            archiving.attempt(() -> more.set(open.archiver().step()), () -> !isAccepted());
+        }
+        return more.get() ? Duration.ZERO : schedule.interval();
+    }
+
+    /** Reports the status to the nodes, and returns the time until the next report. */
+    public Duration report() throws IOException {
+        Survey last = survey;
+        if (last != null && isAccepted()) {
+            reporting.attempt(() -> StatusReport.send(status(last), sources), () -> false);
+        }
+        return schedule.interval();
+    }
+
+    /** Extends the surveyed status by what was archived since. Entries that no backup precedes restore nothing. */
+    private BackupStatus status(Survey last) {
+        BackupStatus status = last.status();
+        LogArchiver.Position position = position();
+        if (position == null
+                || !position.timeline().equals(last.anchored())
+                || status.periods().isEmpty()) {
+            return status;
+        }
+        List<BackupStatus.Span> periods = new ArrayList<>(status.periods());
+        BackupStatus.Span newest = periods.removeLast();
+        periods.add(new BackupStatus.Span(newest.from(), Times.later(newest.to(), position.until())));
+        return new BackupStatus(status.backup(), position.until(), status.verified(), periods);
+    }
+
+    private LogArchiver.@Nullable Position position() {
+        Opened open = opened;
+        return open == null ? null : open.archiver().position();
+    }
+
+    /** Makes a backup and prunes, if they are due. */
+    public void maintain() throws IOException {
+        if (isDue(retryDue) && !backingUp.attempt(this::backUpIfDue, () -> !isAccepted())) {
+            Duration wait = schedule.interval().multipliedBy(1L << Math.min(failures++, 16));
+            retryDue = after(Collections.min(List.of(wait, RETRY_MAX, schedule.every())));
+        }
+        Duration keep = schedule.keep();
+        Opened open = opened;
+        // Pruning goes on while backups fail, since the cause may be a full repository.
+        if (keep != null && open != null && isAccepted() && isDue(pruneDue)) {
+            boolean pruned = pruning.attempt(() -> prune(open, keep), () -> false);
+            pruneDue = after(pruned ? schedule.every() : Collections.min(List.of(RETRY_MAX, schedule.every())));
+        }
+    }
+
+    private void backUpIfDue() throws IOException {
+        open();
+        if (survey == null) {
+            survey();
+            backupDue = firstBackupDue();
+        } else if (surveyDue) {
+            survey();
+        }
+        boolean gap = !isAnchored() && isDue(gapBackupDue);
+        if (gap) {
+            survey(); // The archive may have reached a backup meanwhile.
+            gap = !isAnchored();
+        }
+        if (gap || isDue(backupDue)) {
+            backUp(gap && opened != null);
+        }
+        failures = 0;
+    }
+
+    private @Nullable Duration firstBackupDue() {
+        Survey last = survey;
+        Instant newest = last == null ? null : last.status().backup();
+        if (newest == null) {
+            return null;
+        }
+        Duration age =
+                Duration.between(newest, context.environment().wallClock().instant());
+        return after(age.isNegative() ? schedule.every() : schedule.every().minus(age));
+    }
+
+    /** @param gap true if the backup begins a timeline, and is not the first of the repository */
+    private void backUp(boolean gap) throws IOException {
+        Duration next = after(schedule.every());
+        BackupCreation.Result result = BackupCreation.create(destination, sources, workDirectory, context, this::held);
+        backupDue = next;
+        gapBackupDue = gap ? after(GAP_BACKUPS) : gapBackupDue;
+        pruneDue = null;
+        Backup backup = result.backup();
+        context.progress()
+                .note(String.format(
+                        Locale.ROOT,
+                        "Made the backup %s on %s. Copied %,d of its %,d files, %,d of %,d bytes.",
+                        backup.name(),
+                        backup.address(),
+                        result.copiedFiles(),
+                        backup.fileCount(),
+                        result.copiedBytes(),
+                        backup.sizeBytes()));
+        survey();
+    }
+
+    private void held(Backup backup) throws IOException {
+        held = true;
+        open();
+        Objects.requireNonNull(opened).archiver().begin(backup);
+    }
+
+    private void prune(Opened open, Duration keep) throws IOException {
+        Prune.Result result = Prune.delete(open.repository(), keep, context);
+        if (!result.isEmpty()) {
+            context.progress()
+                    .note(String.format(
+                            Locale.ROOT,
+                            "Pruned: backups %,d, files %,d, pieces %,d, bytes %,d.",
+                            result.backups().size(),
+                            result.files(),
+                            result.pieces(),
+                            result.sizeBytes()));
+            survey();
+        }
+    }
+
+    /** Reads the catalog. That lists every piece, so it is done only after a backup, a prune or a gap. */
+    private void survey() throws IOException {
+        Opened open = opened;
+        if (open == null) {
+            return;
+        }
+        surveyDue = true;
+        LogArchiver.Position position = open.archiver().position();
+        Catalog catalog = Catalog.read(open.repository());
+        boolean anchored = position != null && catalog.periods().stream().anyMatch(period -> reaches(period, position));
+        survey = new Survey(StatusReport.of(catalog), position != null && anchored ? position.timeline() : null);
+        surveyDue = false;
+    }
+
+    private static boolean reaches(Period period, LogArchiver.Position position) {
+        return (position.timeline().equals(period.timeline())
+                        && period.lastIndex() >= position.last().index())
+                || period.backups().stream()
+                        .anyMatch(backup ->
+                                backup.incarnation() == position.timeline().incarnation()
+                                        && backup.checkpoint().matches(position.last()));
+    }
+
+    /** True if the log is being archived, and a backup lies on its timeline. */
+    private boolean isAnchored() {
+        Survey last = survey;
+        LogArchiver.Position position = position();
+        return last != null && position != null && position.timeline().equals(last.anchored());
+    }
+
+    private Duration after(Duration duration) {
+        return context.elapsed().plus(duration);
+    }
+
+    private boolean isDue(@Nullable Duration due) {
+        return due == null || context.hasPassed(Duration.ZERO, due);
+    }
+}

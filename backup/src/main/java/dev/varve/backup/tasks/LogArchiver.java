@@ -1,0 +1,258 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.catalog.StoredPiece;
+import dev.varve.backup.catalog.Timeline;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.LogAnswer;
+import dev.varve.backup.source.LogGoneException;
+import dev.varve.backup.source.UnavailableException;
+import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.log.LogEntry;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends the leader's log to a timeline, one answer at a time. Each answer must continue the last archived entry.
+ * Otherwise the timeline ends, and the next backup begins a new one.
+ *
+ * <p>Thread safety: one thread calls {@link #step}. Any thread may call the other methods.
+ */
+final class LogArchiver {
+
+    /** An answer of this size is a sign that the node has more. */
+    private static final long FULL_BYTES = 1 << 20;
+
+    /** A larger change of the difference between the clocks is not jitter. */
+    private static final long OFFSET_CHANGE_MICROS = 1_000_000;
+
+    /**
+     * The end of a timeline.
+     *
+     * @param last the last archived entry
+     * @param until all writes before this time are archived
+     * @param offsetMicros the wall clock less cluster time, as it was then
+     * @param group the group of the last piece
+     * @param groupPieces the number of pieces in that group; 0 if the timeline has none
+     */
+    record Position(
+            BackupName timeline, EntryMark last, Instant until, long offsetMicros, long group, int groupPieces) {
+
+        static Position of(Backup backup) {
+            long offsetMicros = Times.micros(backup.time()) - backup.clusterMicros();
+            return new Position(backup.name(), backup.checkpoint(), backup.time(), offsetMicros, 0, 0);
+        }
+
+        static Position after(Piece piece, int groupPieces) {
+            PieceName name = piece.name();
+            EntryMark last = piece.mark(name.lastIndex());
+            return new Position(name.timeline(), last, name.until(), piece.offsetMicros(), name.group(), groupPieces);
+        }
+
+        Position until(Instant time, long offset) {
+            return new Position(timeline, last, time, offset, group, groupPieces);
+        }
+    }
+
+    private final OpenRepository repository;
+    private final Destination destination;
+    private final List<BackupSource> sources;
+    private final TaskContext context;
+
+    /** Null while there is no timeline. Only {@link #begin} sets it then; otherwise only {@link #step} changes it. */
+    private volatile @Nullable Position position;
+
+    /** The newest backup that is known. A new timeline can begin there if it is newer than the end of the old one. */
+    private @Nullable Backup spare;
+
+    /** A piece whose PUT has failed. It may exist all the same, so the same piece is written again. */
+    private @Nullable Piece pending;
+
+    private int leader;
+    private volatile boolean continued;
+
+    /** Finds the end of the newest timeline. */
+    LogArchiver(OpenRepository repository, Destination destination, List<BackupSource> sources, TaskContext context)
+            throws IOException {
+        this.repository = repository;
+        this.destination = destination;
+        this.sources = sources;
+        this.context = context;
+        Backup newest = repository.newestBackup();
+        spare = newest;
+        position = newest == null ? null : resume(newest);
+    }
+
+    private @Nullable Position resume(Backup newest) throws IOException {
+        for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
+            if (timeline.name().incarnation() != newest.incarnation()) {
+                continue;
+            }
+            for (long group : timeline.groups().reversed()) {
+                List<StoredPiece> pieces = timeline.pieces(group);
+                if (!pieces.isEmpty()) {
+                    repository.objects().sync(PieceName.folder(timeline.name(), group));
+                    return resume(pieces);
+                }
+            }
+        }
+        return Position.of(newest);
+    }
+
+    private @Nullable Position resume(List<StoredPiece> group) throws IOException {
+        PieceName last = group.stream()
+                .map(StoredPiece::name)
+                .max(Comparator.comparingLong(PieceName::lastIndex))
+                .orElseThrow();
+        try {
+            return Position.after(repository.piece(last), group.size());
+        } catch (DamagedObjectException e) {
+            context.progress().note(e.getMessage() + " The archive continues at a new backup.");
+            return null;
+        }
+    }
+
+    /** The end of the current timeline; null if there is none. */
+    @Nullable
+    Position position() {
+        return position;
+    }
+
+    /** True once an answer has continued a timeline. */
+    boolean hasContinued() {
+        return continued;
+    }
+
+    /** Begins a timeline at a backup that is being made, unless there is one. */
+    synchronized void begin(Backup backup) {
+        spare = backup;
+        if (position == null) {
+            position = Position.of(backup);
+        }
+    }
+
+    /** Archives one answer of the leader. Returns true if the next step should follow at once. */
+    boolean step() throws IOException {
+        if (pending != null) {
+            store(pending);
+        }
+        Position at = position;
+        if (at == null) {
+            return false;
+        }
+        LogAnswer answer;
+        try {
+            answer = ask(at.last().index());
+        } catch (LogGoneException e) {
+            return end(at, address() + " no longer has the next entries");
+        }
+        destination.checkIncarnation(at.timeline().incarnation(), answer.incarnation(), address());
+        if (answer.incarnation() != at.timeline().incarnation()) {
+            return end(at, address() + " has the accepted incarnation");
+        }
+        if (!answer.previous().matches(at.last())) {
+            return end(at, address() + " has another history, as after a reset to an old copy of its disk");
+        }
+        continued = true;
+        append(at, answer);
+        long bytes = answer.entries().stream()
+                .mapToLong(entry -> RecordHeader.BYTES + entry.payload().limit())
+                .sum();
+        return !answer.complete() && bytes >= FULL_BYTES;
+    }
+
+    private String address() {
+        return sources.get(leader).address();
+    }
+
+    /** Asks each node at most once, the last leader first. */
+    private LogAnswer ask(long afterIndex) throws IOException {
+        Set<String> reasons = new TreeSet<>();
+        for (int tried = 0; tried < sources.size(); tried++) {
+            try {
+                return sources.get(leader).log(afterIndex);
+            } catch (UnavailableException e) {
+                Pause.checkInterrupt();
+                reasons.add(TaskContext.sentence(e));
+                leader = (leader + 1) % sources.size();
+            }
+        }
+        throw new UnavailableException(String.join(" ", reasons), null);
+    }
+
+    private synchronized boolean end(Position at, String reason) {
+        Backup next = spare;
+        spare = null;
+        boolean usable =
+                next != null && next.time().isAfter(at.until()) && !next.name().equals(at.timeline());
+        position = next != null && usable ? Position.of(next) : null;
+        context.progress()
+                .note("The log archive has a gap after " + Times.show(at.until()) + ": " + reason + ". It continues at "
+                        + (usable ? "the newest" : "a new") + " backup.");
+        return usable;
+    }
+
+    private void append(Position start, LogAnswer answer) throws IOException {
+        Position at = start;
+        List<LogEntry> entries = answer.entries();
+        Instant wall = Times.ofMicros(answer.wallMicros());
+        long offsetMicros = answer.wallMicros() - answer.clusterMicros();
+        if (Math.abs(offsetMicros - at.offsetMicros()) > OFFSET_CHANGE_MICROS && !entries.isEmpty()) {
+            // Cluster time may stand still while nobody leads. The old leader's entries need the old difference.
+            long term = at.last().term();
+            int old = (int)
+                    entries.stream().takeWhile(entry -> entry.term() == term).count();
+            if (old > 0 && old < entries.size()) {
+                at = store(piece(at, entries.subList(0, old), at.offsetMicros(), wall, false));
+                entries = entries.subList(old, entries.size());
+            }
+        }
+        if (!entries.isEmpty()) {
+            store(piece(at, entries, offsetMicros, wall, answer.complete()));
+        } else if (answer.complete()) {
+            position = at.until(wall, offsetMicros);
+        }
+    }
+
+    private Piece piece(Position at, List<LogEntry> entries, long offsetMicros, Instant wall, boolean complete)
+            throws IOException {
+        long index = at.last().index();
+        long revision = 0;
+        for (LogEntry entry : entries) {
+            if (entry.index() != ++index) {
+                throw new IOException(address() + " sent entry " + entry.index() + " in place of " + index + ".");
+            }
+            revision = Piece.lastRevision(entry);
+        }
+        Instant logged = Times.ofMicros(entries.getLast().timeMicros() + offsetMicros);
+        Instant until = complete ? wall : Times.earlier(Times.later(logged, at.until()), wall);
+        long first = at.last().index() + 1;
+        long group = at.groupPieces() == 0 || at.groupPieces() >= PieceName.GROUP_PIECES ? first : at.group();
+        PieceName name = new PieceName(at.timeline(), group, first, index, revision, until);
+        return new Piece(name, at.last(), at.until(), offsetMicros, entries);
+    }
+
+    private Position store(Piece piece) throws IOException {
+        pending = piece;
+        repository.write(piece.name().object(), piece::writeTo);
+        pending = null;
+        Position before = Objects.requireNonNull(position);
+        Position next = Position.after(piece, piece.name().group() == before.group() ? before.groupPieces() + 1 : 1);
+        position = next;
+        return next;
+    }
+}

@@ -1,0 +1,275 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.PieceGroup;
+import dev.varve.backup.catalog.StoredPiece;
+import dev.varve.backup.catalog.Timeline;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.BackupStatus;
+import dev.varve.storage.format.CorruptionException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Reads every object of a repository, and finds out what the damaged and missing ones spoil. Needs no lock. */
+public final class Verification {
+
+    /** The object whose modification time is that of the last verification without a finding. It is empty. */
+    private static final String OBJECT = "verified";
+
+    /** The verification stops after so many findings, which bounds its memory. */
+    public static final int FINDINGS_MAX = 10_000;
+
+    /**
+     * What a verification has found.
+     *
+     * @param objects the number of objects that were read
+     * @param sizeBytes their stored size
+     * @param damage the damaged and missing objects
+     * @param spoiled the backups that cannot be restored
+     * @param lost the times that cannot be restored because of the damage
+     * @param periods the periods that can be restored
+     */
+    public record Result(
+            long objects,
+            long sizeBytes,
+            List<DamagedObjectException> damage,
+            List<BackupName> spoiled,
+            List<BackupStatus.Span> lost,
+            List<Period> periods) {}
+
+    private final OpenRepository repository;
+    private final ProgressListener progress;
+    private final Map<String, DamagedObjectException> damage = new TreeMap<>();
+
+    /** What the repository could restore without the damage. */
+    private final List<BackupStatus.Span> intended = new ArrayList<>();
+
+    private long objects;
+    private long sizeBytes;
+
+    private Verification(OpenRepository repository, ProgressListener progress) {
+        this.repository = repository;
+        this.progress = progress;
+    }
+
+    /** Verifies a repository. If nothing is damaged, it tries to note the time in the repository. */
+    public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
+        Result result = new Verification(repository, progress).verify();
+        if (result.damage().isEmpty()) {
+            try {
+                repository.write(OBJECT, out -> {});
+            } catch (IOException e) {
+                progress.note("Cannot note the time of this check in the repository: " + TaskContext.sentence(e));
+            }
+        }
+        return result;
+    }
+
+    /** Returns the time of the last verification without a finding, or null. */
+    public static @Nullable Instant lastTime(Repository repository) throws IOException {
+        return repository.list("").stream()
+                .filter(object -> object.name().equals(OBJECT))
+                .map(Repository.Listed::modified)
+                .findAny()
+                .orElse(null);
+    }
+
+    private Result verify() throws IOException {
+        Catalog catalog = Catalog.read(repository);
+        catalog.damage().forEach(this::add);
+        catalog.periods().forEach(period -> intended.add(new BackupStatus.Span(period.from(), period.to())));
+        Map<BackupFile, Long> files = repository.files();
+        long total = files.values().stream().mapToLong(Long::longValue).sum()
+                + catalog.periods().stream()
+                        .flatMap(period -> period.groups().stream())
+                        .mapToLong(PieceGroup::sizeBytes)
+                        .sum();
+        progress.begin("Verifying", total, ProgressListener.Unit.BYTES);
+        for (Map.Entry<BackupFile, Long> file : files.entrySet()) {
+            check(file.getKey(), file.getValue());
+        }
+        for (Timeline timeline : Timeline.list(repository.objects())) {
+            check(timeline, catalog);
+        }
+        List<BackupName> spoiled = spoiled(catalog, files.keySet());
+        Set<String> without = new HashSet<>(damage.keySet());
+        spoiled.forEach(name -> without.add(name.object()));
+        List<Period> periods = (without.isEmpty() ? catalog : Catalog.read(repository, without)).periods();
+        List<BackupStatus.Span> lost = damage.isEmpty() ? List.of() : lost(periods);
+        return new Result(objects, sizeBytes, List.copyOf(damage.values()), spoiled, lost, periods);
+    }
+
+    private void add(DamagedObjectException finding) {
+        if (damage.size() < FINDINGS_MAX) {
+            damage.putIfAbsent(finding.object(), finding);
+        }
+    }
+
+    /** Reads an object. One that was listed and is gone now has been pruned. */
+    private void read(String object, long storedBytes, Job.Work reading) throws IOException {
+        Pause.checkInterrupt();
+        try {
+            reading.run();
+        } catch (DamagedObjectException e) {
+            if (!e.isMissing()) {
+                add(e);
+            }
+        } catch (CorruptionException e) {
+            add(new DamagedObjectException(object, e.reason()));
+        }
+        objects++;
+        sizeBytes += storedBytes;
+        progress.advance(storedBytes);
+    }
+
+    private void check(BackupFile file, long storedBytes) throws IOException {
+        read(file.object(), storedBytes, () -> {
+            try (InputStream in = repository.read(file.object())) {
+                if (in.transferTo(OutputStream.nullOutputStream()) != file.sizeBytes()) {
+                    throw new DamagedObjectException(file.object(), "its size is not the one in its name");
+                }
+            }
+        });
+    }
+
+    private void check(Timeline timeline, Catalog catalog) throws IOException {
+        // The archive must be complete from the first backup of the timeline. Earlier pieces may be half pruned.
+        Backup first = Stream.concat(
+                        catalog.backups().stream()
+                                .filter(backup -> backup.name().equals(timeline.name())),
+                        catalog.periods().stream()
+                                .filter(period -> timeline.name().equals(period.timeline()))
+                                .flatMap(period -> period.backups().stream()))
+                .min(Comparator.comparingLong(backup -> backup.checkpoint().index()))
+                .orElse(null);
+        Chain chain = new Chain(first);
+        Instant until = Instant.MIN;
+        for (long group : timeline.groups()) {
+            for (StoredPiece piece : timeline.pieces(group)) {
+                chain.checkName(piece.name());
+                read(
+                        piece.name().object(),
+                        piece.sizeBytes(),
+                        () -> chain.checkContents(repository.piece(piece.name())));
+                until = Times.later(until, piece.name().until());
+            }
+        }
+        List<BackupName> names = repository.backupNames();
+        if (first != null && names.contains(first.name())) { // Otherwise a prune has run meanwhile.
+            chain.gaps.forEach(this::add);
+        }
+        Instant from = names.contains(timeline.name()) ? timeline.name().time() : first == null ? until : first.time();
+        if (from.isBefore(until)) {
+            intended.add(new BackupStatus.Span(from, until));
+        }
+    }
+
+    /** Checks that each piece of a timeline continues those before it. */
+    private static final class Chain {
+
+        private final List<DamagedObjectException> gaps = new ArrayList<>();
+
+        /** The last index so far, by the names. */
+        private long index;
+
+        /** The last entry so far, by the contents. */
+        private @Nullable EntryMark mark;
+
+        Chain(@Nullable Backup first) {
+            index = first == null ? Long.MAX_VALUE : first.checkpoint().index();
+        }
+
+        void checkName(PieceName piece) {
+            if (piece.firstIndex() - 1 > index && gaps.size() < FINDINGS_MAX) {
+                gaps.add(DamagedObjectException.missing(PieceName.folder(piece.timeline()) + "/*/" + (index + 1) + "-"
+                        + (piece.firstIndex() - 1) + "-*"));
+            }
+            index = Math.max(index, piece.lastIndex());
+        }
+
+        void checkContents(Piece piece) throws IOException {
+            PieceName name = piece.name();
+            EntryMark before = mark;
+            if (before != null && before.index() >= name.lastIndex()) {
+                return;
+            }
+            mark = piece.mark(name.lastIndex());
+            if (before != null
+                    && before.index() >= name.firstIndex() - 1
+                    && !piece.mark(before.index()).matches(before)) {
+                throw new DamagedObjectException(name.object(), "it does not continue entry " + before.index());
+            }
+        }
+    }
+
+    /** Returns the backups that lack a file or their description, and notes the missing files. */
+    private List<BackupName> spoiled(Catalog catalog, Set<BackupFile> stored) throws IOException {
+        Set<BackupName> known = catalog.backups().stream().map(Backup::name).collect(Collectors.toSet());
+        List<BackupName> spoiled = new ArrayList<>();
+        for (BackupName name : repository.backupNames()) {
+            if (known.contains(name)) { // A later backup has files that were not listed.
+                read(name.object(), 0, () -> {
+                    List<BackupFile> files = repository.description(name).files();
+                    files.stream()
+                            .filter(file -> !stored.contains(file))
+                            .forEach(file -> add(DamagedObjectException.missing(file.object())));
+                    if (files.stream().anyMatch(file -> !stored.contains(file) || damage.containsKey(file.object()))) {
+                        spoiled.add(name);
+                    }
+                });
+            }
+            if (damage.containsKey(name.object())) {
+                spoiled.add(name);
+            }
+        }
+        return spoiled;
+    }
+
+    /** Returns the intended times that none of the periods covers, oldest first. */
+    private List<BackupStatus.Span> lost(List<Period> periods) {
+        List<Period> ordered =
+                periods.stream().sorted(Comparator.comparing(Period::from)).toList();
+        intended.sort(Comparator.comparing(BackupStatus.Span::from));
+        List<BackupStatus.Span> lost = new ArrayList<>();
+        Instant at = Instant.MIN;
+        for (BackupStatus.Span span : intended) {
+            at = Times.later(at, span.from());
+            for (Period period : ordered) {
+                Instant end = Times.earlier(period.from(), span.to());
+                if (at.isBefore(end)) {
+                    lost.add(new BackupStatus.Span(at, end));
+                }
+                at = Times.later(at, Times.earlier(period.to(), span.to()));
+            }
+            if (at.isBefore(span.to())) {
+                lost.add(new BackupStatus.Span(at, span.to()));
+                at = span.to();
+            }
+        }
+        return lost;
+    }
+}

@@ -1,0 +1,55 @@
+package dev.varve.cli.backup;
+
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Turns Ctrl-C and SIGTERM into an interrupt of the thread that created it, and delays the end of the process until it
+ * is closed. So the command can release its lock and its hold.
+ */
+public final class Interruptible implements AutoCloseable {
+
+    private static final long CLEANUP_SECONDS = 15;
+
+    private final Thread hook;
+    private final CountDownLatch closed = new CountDownLatch(1);
+
+    /** @param message says what an interrupted command has left, and how to continue */
+    public Interruptible(Console console, String message) {
+        this(console, message, false);
+    }
+
+    private Interruptible(Console console, String message, boolean succeeds) {
+        Thread worker = Thread.currentThread();
+        hook = Thread.ofPlatform().name("varve-stop").unstarted(() -> {
+            worker.interrupt();
+            try {
+                var _ = closed.await(CLEANUP_SECONDS, TimeUnit.SECONDS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+            console.say(message);
+            if (succeeds) {
+                Runtime.getRuntime().halt(ExitCode.OK);
+            }
+        });
+        Runtime.getRuntime().addShutdownHook(hook);
+    }
+
+    /** For a command that runs until it is stopped. A stop is no failure, so the exit code is 0. */
+    static Interruptible service(Console console) {
+        return new Interruptible(console, "Stopped.", true);
+    }
+
+    @Override
+    public void close() {
+        closed.countDown();
+        try {
+            Runtime.getRuntime().removeShutdownHook(hook);
+        } catch (IllegalStateException ending) {
+            // The hook is running.
+        }
+    }
+}
