@@ -1,6 +1,7 @@
 /** What a client can ask of a node, whatever the protocol. */
 module dev.varve.service {
     requires transitive dev.varve.commands;
+    requires transitive dev.varve.protocol;
     requires transitive dev.varve.replication;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;

@@ -3,6 +3,7 @@ package dev.varve.cli;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ReceivedProblem;
+import dev.varve.protocol.UnexpectedAnswerException;
 import dev.varve.storage.io.IoErrors;
 import java.io.EOFException;
 import java.io.IOException;
@@ -47,6 +48,7 @@ public final class ErrorMessage {
             case Failure e -> e.getMessage();
             case RefusedException e -> ofRefusal(e.code(), String.valueOf(e.getMessage()));
             case VarveException e -> e.getMessage();
+            case UnexpectedAnswerException e -> e.getMessage();
             case NoSuchFileException e -> "The file " + e.getFile() + " does not exist.";
             case AccessDeniedException e -> "No permission to access the file " + e.getFile() + ".";
             case EOFException _ -> "The input is incomplete: it ends unexpectedly.";

@@ -12,22 +12,21 @@ import tools.jackson.core.JsonToken;
  * @param disabled true if the user may do nothing
  * @param rights what the user may do
  */
-public record UserJson(boolean disabled, List<Right> rights) {
+public record UserJson(boolean disabled, List<UserRight> rights) {
 
     private static final String REMEDY = "Send an object such as"
             + " {\"rights\":[{\"read\":\"conf/\"},{\"write\":\"app/\"},{\"monitor\":true},{\"admin\":true}]}; nothing was"
             + " changed.";
 
-    /**
-     * A right.
-     *
-     * @param name {@code read}, {@code write}, {@code monitor} or {@code admin}
-     * @param prefix how the keys begin that it is about; empty for {@code monitor} and {@code admin}
-     */
-    public record Right(String name, String prefix) {}
-
     public UserJson {
         rights = List.copyOf(rights);
+    }
+
+    public String toJson() {
+        return JsonWriter.object(json -> {
+            json.flag("disabled", disabled);
+            json.objects("rights", rights, UserRight::write);
+        });
     }
 
     /**
@@ -41,7 +40,7 @@ public record UserJson(boolean disabled, List<Right> rights) {
 
     private static UserJson user(JsonParser parser) {
         boolean disabled = false;
-        List<Right> rights = null;
+        List<UserRight> rights = null;
         expect(parser.nextToken() == JsonToken.START_OBJECT, "The body is not a JSON object.");
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             String name = parser.currentName();
@@ -68,19 +67,19 @@ public record UserJson(boolean disabled, List<Right> rights) {
         return new UserJson(disabled, rights == null ? List.of() : rights);
     }
 
-    private static Right right(JsonParser parser) {
+    private static UserRight right(JsonParser parser) {
         expect(parser.currentToken() == JsonToken.START_OBJECT, "A right is not an object.");
         expect(parser.nextToken() == JsonToken.PROPERTY_NAME, "A right is empty.");
         String name = parser.currentName();
         JsonToken value = parser.nextToken();
-        Right right = switch (name) {
+        UserRight right = switch (name) {
             case "read", "write" -> {
                 expect(value == JsonToken.VALUE_STRING, "\"" + name + "\" needs the beginning of keys as a string.");
-                yield new Right(name, parser.getString());
+                yield new UserRight(name, parser.getString());
             }
             case "monitor", "admin" -> {
                 expect(value == JsonToken.VALUE_TRUE, "\"" + name + "\" can only be true.");
-                yield new Right(name, "");
+                yield new UserRight(name, "");
             }
             default -> throw malformed("There is no right \"" + name + "\".");
         };

@@ -17,6 +17,13 @@
  * byte[] key = query.required("key"); // 400 if missing, empty or repeated
  * }
  *
+ * <p>Status: {@link dev.varve.protocol.ClusterStatus}, {@link dev.varve.protocol.DamageReport},
+ * {@link dev.varve.protocol.ReplicaComparison} and {@link dev.varve.protocol.UserStatus} are the answers of the routes
+ * for operators. The server writes each with {@code toJson}, and a client reads it with {@code parse}. A reader ignores
+ * unknown fields. It must take a new field as optional, because older servers do not send it. {@code parse} throws
+ * Jackson's exception for invalid JSON, and an {@link dev.varve.protocol.UnexpectedAnswerException} for JSON of another
+ * form.
+ *
  * <p>Threads: any thread may use the static methods and the records. A parser or writer holds the state of one
  * response, so it belongs to one thread at a time.
  */

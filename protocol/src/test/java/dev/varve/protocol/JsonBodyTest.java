@@ -31,7 +31,7 @@ class JsonBodyTest {
         Charset charset = Charset.forName(name);
         assertThat(batchPut("\uFEFF{\"ü\":\"\uFEFF😀\"}\r\n".getBytes(charset))).containsExactly("ü\uFEFF😀");
         assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset)).rights())
-                .containsExactly(new UserJson.Right("read", "ü😀"));
+                .containsExactly(new UserRight("read", "ü😀"));
         assertThat(TextEncoding.decode("\uFEFFü".getBytes(charset))).isEqualTo("ü");
     }
 

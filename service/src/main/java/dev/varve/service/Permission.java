@@ -13,10 +13,5 @@ public enum Permission {
     /** The right to see metrics, health, and the state of the cluster and its files. */
     MONITOR,
     /** Every right. */
-    ADMIN;
-
-    /** True if the right is about keys. */
-    public boolean isForKeys() {
-        return this == READ || this == WRITE;
-    }
+    ADMIN
 }

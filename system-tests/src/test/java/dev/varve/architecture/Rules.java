@@ -28,7 +28,7 @@ final class Rules {
             Map.entry("embedded", List.of("commands", "storage")),
             Map.entry("backup", List.of("embedded", "commands", "protocol", "storage")),
             Map.entry("replication", List.of("commands", "storage")),
-            Map.entry("service", List.of("replication", "commands", "storage")),
+            Map.entry("service", List.of("replication", "commands", "protocol", "storage")),
             Map.entry("server", List.of("service", "replication", "commands", "protocol", "storage")),
             Map.entry("client", List.of("protocol")),
             Map.entry("cli", List.of("server", "backup", "client", "protocol", "storage")),

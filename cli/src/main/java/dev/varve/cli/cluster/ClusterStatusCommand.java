@@ -6,8 +6,10 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Routes;
 import java.io.IOException;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -50,7 +52,20 @@ public final class ClusterStatusCommand implements Callable<Integer> {
         } else {
             console.println(page.strip());
         }
-        return status.isWhole() && status.expired().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        return isWhole(status) && expired(status).isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    /** Returns whether there is a leader, and all nodes are reachable members. */
+    private static boolean isWhole(ClusterStatus status) {
+        return status.leader() != null
+                && status.members().stream()
+                        .allMatch(member -> member.reachable() && (member.voter() || member.learner()));
+    }
+
+    private static List<ClusterStatus.Certificate> expired(ClusterStatus status) {
+        return status.certificates().stream()
+                .filter(ClusterStatus.Certificate::expired)
+                .toList();
     }
 
     private void print(ClusterStatus status, String scheme) throws IOException {
@@ -63,25 +78,25 @@ public final class ClusterStatusCommand implements Callable<Integer> {
             String state = member.reachable()
                     ? member.role()
                             + (member.voter() ? "" : member.learner() ? ", learner" : ", not a member yet")
-                            + (member.trouble().isEmpty() ? "" : ", " + member.trouble())
-                    : "NOT REACHABLE" + (member.trouble().isEmpty() ? "" : ": " + member.trouble());
+                            + (member.trouble() == null ? "" : ", " + member.trouble())
+                    : "NOT REACHABLE" + (member.trouble() == null ? "" : ": " + member.trouble());
             console.println(String.format(
                     Locale.ROOT,
                     "  %-12s %-28s applied %,d, %,d behind; %s%s%s",
-                    member.id(),
-                    member.http().isEmpty() ? "-" : scheme + "://" + member.http(),
+                    member.name(),
+                    member.http() == null ? "-" : scheme + "://" + member.http(),
                     member.appliedIndex(),
                     member.lag(),
                     state,
-                    member.version().isEmpty() ? "" : "; varve " + member.version(),
-                    member.maxLevel().isEmpty() ? "" : "; --max-level " + member.maxLevel()));
+                    member.version() == null ? "" : "; varve " + member.version(),
+                    member.maxLevel() == null ? "" : "; --max-level " + member.maxLevel()));
         }
         if (status.level() != null) {
             console.println("  level " + status.level() + ": the oldest version that can "
                     + (status.cluster() == null ? "open the data" : "join") + " is " + status.oldestVersion());
         }
-        for (ClusterStatus.Certificate certificate : status.expired()) {
-            console.println("  the certificate of " + certificate.id()
+        for (ClusterStatus.Certificate certificate : expired(status)) {
+            console.println("  the certificate of " + certificate.node()
                     + (certificate.port().equals("raft")
                             ? " for other nodes (--raft-tls-cert)"
                             : " for clients (--tls-cert)")

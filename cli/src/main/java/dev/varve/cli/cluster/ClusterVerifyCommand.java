@@ -3,17 +3,17 @@ package dev.varve.cli.cluster;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.JsonPage;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import java.io.IOException;
 import java.util.Locale;
-import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -52,29 +52,29 @@ public final class ClusterVerifyCommand implements Callable<Integer> {
                             .text());
             page = ConnectionOptions.page(client, Routes.DIGESTS);
         }
-        JsonPage digests = JsonPage.parse(page);
+        ReplicaComparison digests = ReplicaComparison.parse(page);
         if (output.format() == OutputFormat.TABLE) {
             print(digests);
         } else {
             console.println(page.strip());
         }
-        return Boolean.parseBoolean(digests.fields().get("equal")) ? ExitCode.OK : ExitCode.FAILED;
+        return Boolean.TRUE.equals(digests.equal()) ? ExitCode.OK : ExitCode.FAILED;
     }
 
-    private void print(JsonPage digests) throws IOException {
-        console.println("as of revision " + digests.fields().getOrDefault("revision", "unknown"));
-        for (Map<String, String> node : digests.list("nodes")) {
+    private void print(ReplicaComparison digests) throws IOException {
+        console.println("as of revision " + Objects.toString(digests.revision(), "unknown"));
+        for (ReplicaComparison.Replica replica : digests.replicas()) {
             console.println(String.format(
                     Locale.ROOT,
                     "  %-12s %s, %s entries%s",
-                    node.get("id"),
-                    node.get("digest"),
-                    node.get("entries"),
-                    node.containsKey("trouble") ? "; NOT READ: " + node.get("trouble") : ""));
+                    replica.node(),
+                    replica.digest(),
+                    replica.entries(),
+                    replica.trouble() != null ? "; NOT READ: " + replica.trouble() : ""));
         }
-        for (Map<String, String> difference : digests.list("differences")) {
-            console.println("DIFFERS  " + difference.get("id") + " from key " + difference.get("start") + " up to "
-                    + difference.get("end") + " (hexadecimal, after the keyspace)");
+        for (ReplicaComparison.Difference difference : digests.differences()) {
+            console.println("DIFFERS  " + difference.node() + " from key " + difference.start() + " up to "
+                    + difference.end() + " (hexadecimal, after the keyspace)");
         }
     }
 }

@@ -6,6 +6,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Sizes;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Routes;
 import java.io.IOException;
 import java.time.Duration;
@@ -58,12 +59,16 @@ public final class ScrubCommand implements Callable<Integer> {
             case TABLE -> print(report);
             case JSON -> console.println(page.strip());
             case RAW -> {
-                for (String damage : report.damages()) {
-                    console.println(damage);
+                for (DamageReport.Place place : report.places()) {
+                    console.println(words(place));
                 }
             }
         }
-        return report.damages().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        return report.places().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    private static String words(DamageReport.Place place) {
+        return place.file() + " at offset " + place.offset() + ": " + place.reason();
     }
 
     private static String fetch(VarveClient client) {
@@ -78,8 +83,8 @@ public final class ScrubCommand implements Callable<Integer> {
                 Sizes.show(report.bytes()),
                 report.found(),
                 report.repaired()));
-        for (String damage : report.damages()) {
-            console.println("DAMAGED  " + damage);
+        for (DamageReport.Place place : report.places()) {
+            console.println("DAMAGED  " + words(place));
         }
     }
 }

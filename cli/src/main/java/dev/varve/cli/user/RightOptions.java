@@ -1,5 +1,6 @@
 package dev.varve.cli.user;
 
+import dev.varve.protocol.UserRight;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -26,15 +27,15 @@ final class RightOptions {
     @Option(names = "--admin", description = "Do everything.")
     private boolean admin;
 
-    Set<UserPage.Right> rights() {
-        Set<UserPage.Right> rights = new LinkedHashSet<>();
-        read.forEach(prefix -> rights.add(new UserPage.Right("read", prefix)));
-        write.forEach(prefix -> rights.add(new UserPage.Right("write", prefix)));
+    Set<UserRight> rights() {
+        Set<UserRight> rights = new LinkedHashSet<>();
+        read.forEach(prefix -> rights.add(new UserRight("read", prefix)));
+        write.forEach(prefix -> rights.add(new UserRight("write", prefix)));
         if (monitor) {
-            rights.add(new UserPage.Right("monitor", ""));
+            rights.add(new UserRight("monitor", ""));
         }
         if (admin) {
-            rights.add(new UserPage.Right("admin", ""));
+            rights.add(new UserRight("admin", ""));
         }
         return rights;
     }

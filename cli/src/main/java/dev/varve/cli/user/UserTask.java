@@ -4,16 +4,21 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
-import dev.varve.cli.JsonPage;
 import dev.varve.cli.Usage;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.RequestTarget;
+import dev.varve.protocol.UserJson;
+import dev.varve.protocol.UserRight;
+import dev.varve.protocol.UserStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
@@ -64,19 +69,17 @@ abstract sealed class UserTask implements Callable<Integer> {
         return USERS + "/" + RequestTarget.encode(name.getBytes(StandardCharsets.UTF_8));
     }
 
+    private static UserJson user(boolean disabled, Set<UserRight> rights) {
+        return new UserJson(disabled, rights.stream().toList());
+    }
+
     /** Creates a further secret, and returns it. */
     static String newSecret(VarveClient client, String name, @Nullable String expires) {
         String target = new RequestTarget(path(name) + "/secrets")
                 .with("expires", expires)
                 .text();
-        String secret = JsonPage.parse(
-                        client.document("POST", target, null, null).text())
-                .fields()
-                .get("secret");
-        if (secret == null) {
-            throw new Failure("The answer of the server has no secret.");
-        }
-        return secret;
+        return NewSecret.parse(client.document("POST", target, null, null).text())
+                .secret();
     }
 
     /** A command about one user. */
@@ -119,17 +122,17 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         /** Returns the user as it is to become. */
-        abstract UserPage edited(UserPage user);
+        abstract UserJson edited(UserJson user);
 
         /** Replaces the user by the edited one. If somebody else has changed it meanwhile, starts again. */
         @Override
         void act() throws IOException {
-            UserPage changed = run(client -> {
+            UserJson changed = run(client -> {
                 for (int attempt = 1; ; attempt++) {
                     VarveClient.Document before = client.document("GET", path(), null, null);
-                    UserPage after = edited(UserPage.parse(before.text()));
+                    UserJson after = edited(UserStatus.parse(before.text()).settings());
                     try {
-                        client.document("PUT", target(), before.tag(), UserPage.json(after.disabled(), after.rights()));
+                        client.document("PUT", target(), before.tag(), after.toJson());
                         return after;
                     } catch (RefusedException e) {
                         if (e.status() != PRECONDITION_FAILED || attempt == ATTEMPTS) {
@@ -138,7 +141,7 @@ abstract sealed class UserTask implements Callable<Integer> {
                     }
                 }
             });
-            console.println(name + ": " + changed.words());
+            console.println(name + ": " + RightWords.of(changed));
         }
     }
 
@@ -154,15 +157,16 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
-            for (UserPage user : run(client ->
-                    UserPage.parseAll(client.document("GET", USERS, null, null).text()))) {
+            for (UserStatus user : run(client -> UserStatus.parseAll(
+                    client.document("GET", USERS, null, null).text()))) {
                 String expiry = user.secrets().stream()
-                        .map(UserPage.Secret::expires)
-                        .filter(time -> !time.isEmpty())
-                        .min(String::compareTo)
+                        .map(UserStatus.Secret::expires)
+                        .filter(Objects::nonNull)
+                        .min(Instant::compareTo)
                         .map(time -> "; a secret expires " + time)
                         .orElse("");
-                console.println(String.format(Locale.ROOT, "%-16s %s%s", user.name(), user.words(), expiry));
+                console.println(
+                        String.format(Locale.ROOT, "%-16s %s%s", user.name(), RightWords.of(user.settings()), expiry));
             }
         }
     }
@@ -182,33 +186,34 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
-            UserPage user = run(client ->
-                    UserPage.parse(client.document("GET", path(), null, null).text()));
-            console.println(name + ": " + user.words());
-            for (UserPage.Secret secret : user.secrets()) {
+            UserStatus user = run(client ->
+                    UserStatus.parse(client.document("GET", path(), null, null).text()));
+            console.println(name + ": " + RightWords.of(user.settings()));
+            for (UserStatus.Secret secret : user.secrets()) {
                 console.println("  secret " + secret.id() + ", created " + secret.created()
-                        + (secret.expires().isEmpty() ? "" : ", expires " + secret.expires())
+                        + (secret.expires() == null ? "" : ", expires " + secret.expires())
                         + lastUse(secret, user.usage()));
             }
-            if (!user.usage().silent().isEmpty()) {
-                console.println("  uses on " + String.join(", ", user.usage().silent())
+            UserStatus.Usage usage = user.usage();
+            if (usage != null && !usage.silent().isEmpty()) {
+                console.println("  uses on " + String.join(", ", usage.silent())
                         + " are unknown: no answer, or an older version");
             }
-            for (UserPage.Client client : user.clients()) {
-                console.println("  request from " + client.address() + ", " + client.time());
+            if (user.clients() != null) {
+                for (UserStatus.Client client : user.clients()) {
+                    console.println("  request from " + client.address() + ", " + client.time());
+                }
             }
         }
 
-        private static String lastUse(UserPage.Secret secret, UserPage.Usage usage) {
-            if (!secret.lastUsed().isEmpty()) {
+        private static String lastUse(UserStatus.Secret secret, UserStatus.@Nullable Usage usage) {
+            if (secret.lastUsed() != null) {
                 return ", last used " + secret.lastUsed();
             }
-            if (usage.since().isEmpty()) {
+            if (usage == null) {
                 return "";
             }
-            return secret.created().compareTo(usage.since()) > 0
-                    ? ", no use known"
-                    : ", no use known since " + usage.since();
+            return secret.created().isAfter(usage.since()) ? ", no use known" : ", no use known since " + usage.since();
         }
     }
 
@@ -232,7 +237,11 @@ abstract sealed class UserTask implements Callable<Integer> {
         void act() throws IOException {
             console.println(run(client -> {
                 try {
-                    client.document("PUT", path(), VarveClient.ABSENT, UserPage.json(false, rights.rights()));
+                    client.document(
+                            "PUT",
+                            path(),
+                            VarveClient.ABSENT,
+                            user(false, rights.rights()).toJson());
                 } catch (RefusedException e) {
                     throw e.status() != PRECONDITION_FAILED
                             ? e
@@ -267,10 +276,10 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         @Override
-        UserPage edited(UserPage user) {
-            Set<UserPage.Right> all = new LinkedHashSet<>(user.rights());
+        UserJson edited(UserJson user) {
+            Set<UserRight> all = new LinkedHashSet<>(user.rights());
             all.addAll(rights.rights());
-            return user.with(all);
+            return user(user.disabled(), all);
         }
     }
 
@@ -291,15 +300,15 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         @Override
-        UserPage edited(UserPage user) {
-            Set<UserPage.Right> left = new LinkedHashSet<>(user.rights());
-            for (UserPage.Right right : rights.rights()) {
+        UserJson edited(UserJson user) {
+            Set<UserRight> left = new LinkedHashSet<>(user.rights());
+            for (UserRight right : rights.rights()) {
                 if (!left.remove(right)) {
-                    throw new Failure("The user '" + name + "' does not have the right '" + right + "', but: "
-                            + user.words() + ".");
+                    throw new Failure("The user '" + name + "' does not have the right '" + RightWords.of(right)
+                            + "', but: " + RightWords.of(user) + ".");
                 }
             }
-            return user.with(rights.rights().isEmpty() ? Set.of() : left);
+            return user(user.disabled(), rights.rights().isEmpty() ? Set.of() : left);
         }
     }
 
@@ -347,8 +356,8 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         @Override
-        UserPage edited(UserPage user) {
-            return user.with(true);
+        UserJson edited(UserJson user) {
+            return new UserJson(true, user.rights());
         }
     }
 
@@ -361,8 +370,8 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         @Override
-        UserPage edited(UserPage user) {
-            return user.with(false);
+        UserJson edited(UserJson user) {
+            return new UserJson(false, user.rights());
         }
     }
 

@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.UserStatus;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -25,9 +26,9 @@ public final class WhoamiCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         try (VarveClient client = connection.connect()) {
-            UserPage user = UserPage.parse(
+            UserStatus user = UserStatus.parse(
                     client.document("GET", "/v1/whoami", null, null).text());
-            console.println(user.name() + ": " + user.words());
+            console.println(user.name() + ": " + RightWords.of(user.settings()));
         }
         return ExitCode.OK;
     }

@@ -158,7 +158,7 @@ class ClusterCommandTest {
     @Test
     void replicasThatDifferOrWereNotReadFail() {
         server.digestsPage = """
-            {"revision":812,"equal":false,"nodes":[{"id":"n1","digest":"0c3f","entries":7,"trouble":null},{"id":"n2","digest":null,"entries":0,"trouble":"it is down"}],
+            {"revision":812,"equal":false,"nodes":[{"id":"n1","digest":"0c3f","entries":7,"trouble":null},{"id":"n2","digest":"0000","entries":0,"trouble":"it is down"}],
              "differences":[{"id":"n3","start":"00","end":"7f"}]}
             """;
         assertThat(run("verify")).isEqualTo(1);

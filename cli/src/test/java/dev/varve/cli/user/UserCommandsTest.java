@@ -154,26 +154,38 @@ class UserCommandsTest {
         assertThat(refused("user", "grant", "app")).contains("Name the rights");
         varve("user", "remove", "app");
         assertThat(users).isEmpty();
-        users.put("anonymous", "{\"name\":\"anonymous\",\"requests\":[{\"address\":\"10.0.0.9\",\"time\":\"now\"}]}");
+        users.put(
+                "anonymous",
+                "{\"name\":\"anonymous\",\"requests\":[{\"address\":\"10.0.0.9\",\"time\":\"2030-01-01T00:00:00Z\"}]}");
         assertThat(varve("user", "show", "anonymous"))
-                .isEqualTo("anonymous: no rights\n  request from 10.0.0.9, now\n");
+                .isEqualTo("anonymous: no rights\n  request from 10.0.0.9, 2030-01-01T00:00:00Z\n");
         assertThat(refused("user", "show", "app")).contains("There is no such user");
         assertThat(refused("user", "remove", "last")).contains("Or add --force.");
     }
 
     @Test
+    void anAnswerOfAnotherFormIsReportedWithoutAStackTrace() {
+        users.put("app", "{\"status\":\"ok\"}");
+        assertThat(refused("user", "show", "app"))
+                .contains("cannot be read: \"name\" is missing")
+                .doesNotContain("defect");
+    }
+
+    @Test
     void showSaysWhenEachSecretWasLastUsed() {
         users.put("app", """
-            {"name":"app","secrets":[{"id":"a","created":"2030-01","lastUsed":"2030-05"},{"id":"b","created":"2030-01"},
-             {"id":"c","created":"2030-04","expires":"2030-09"}],"usesKnownSince":"2030-03","silentNodes":["n3"]}""");
+            {"name":"app","secrets":[{"id":"a","created":"2030-01-01T00:00:00Z","lastUsed":"2030-05-01T00:00:00Z"},
+             {"id":"b","created":"2030-01-01T00:00:00Z"},
+             {"id":"c","created":"2030-04-01T00:00:00Z","expires":"2030-09-01T00:00:00Z"}],
+             "usesKnownSince":"2030-03-01T00:00:00Z","silentNodes":["n3"]}""");
         assertThat(varve("user", "show", "app")).isEqualTo("""
             app: no rights
-              secret a, created 2030-01, last used 2030-05
-              secret b, created 2030-01, no use known since 2030-03
-              secret c, created 2030-04, expires 2030-09, no use known
+              secret a, created 2030-01-01T00:00:00Z, last used 2030-05-01T00:00:00Z
+              secret b, created 2030-01-01T00:00:00Z, no use known since 2030-03-01T00:00:00Z
+              secret c, created 2030-04-01T00:00:00Z, expires 2030-09-01T00:00:00Z, no use known
               uses on n3 are unknown: no answer, or an older version
             """);
-        assertThat(varve("user", "list")).contains("no rights; a secret expires 2030-09");
+        assertThat(varve("user", "list")).contains("no rights; a secret expires 2030-09-01T00:00:00Z");
     }
 
     @Test

@@ -86,7 +86,8 @@ final class ClusterEndpoints {
     }
 
     private static void cluster(HttpConnection connection, Request request, byte[] body) {
-        connection.json(request, ClusterPage.of(connection.server().admin().status()));
+        connection.json(
+                request, AnswerWriter.utf8(connection.server().admin().status().toJson()));
     }
 
     // ---- Damage ----
@@ -102,11 +103,14 @@ final class ClusterEndpoints {
     }
 
     private static void digests(HttpConnection connection, Request request, byte[] body) {
-        connection.json(request, DigestsPage.of(connection.server().admin().lastComparison()));
+        connection.json(
+                request,
+                AnswerWriter.utf8(connection.server().admin().lastComparison().toJson()));
     }
 
     private static void damage(HttpConnection connection, Request request, byte[] body) {
-        connection.json(request, DamagePage.of(connection.server().admin().damage()));
+        connection.json(
+                request, AnswerWriter.utf8(connection.server().admin().damage().toJson()));
     }
 
     private static void scrub(HttpConnection connection, Request request, byte[] body) {

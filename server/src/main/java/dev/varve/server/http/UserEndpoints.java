@@ -1,18 +1,18 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.UserJson;
+import dev.varve.protocol.UserStatus;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.Permission;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
-import dev.varve.service.admin.SecretUsage;
+import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.admin.UserAdmin.Expected;
-import dev.varve.service.admin.UserStatus;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
@@ -38,7 +38,8 @@ final class UserEndpoints {
     // ---- Showing ----
 
     private static void list(HttpConnection connection, Request request, byte[] body) {
-        connection.json(request, UserPage.of(connection.server().users().users(request.caller())));
+        List<UserStatus> users = connection.server().users().users(request.caller());
+        connection.json(request, AnswerWriter.utf8(UserStatus.toJson(users)));
     }
 
     private static Endpoint.Handler get(Parameters parameters) {
@@ -49,34 +50,28 @@ final class UserEndpoints {
                 return;
             }
             if (user.secrets().isEmpty()) {
-                show(connection, request, user, null);
+                show(connection, request, user);
                 return;
             }
             Executor suspended = connection.suspend(Refusals.deadlineExceeded());
             connection
                     .server()
                     .users()
-                    .usage(
-                            request.caller(),
-                            user,
-                            usage -> suspended.execute(() -> show(connection, request, user, usage)));
+                    .usage(request.caller(), user, used -> suspended.execute(() -> show(connection, request, used)));
         };
     }
 
-    private static void show(HttpConnection connection, Request request, UserStatus user, @Nullable SecretUsage usage) {
-        connection.document(
-                request,
-                user.revision(),
-                UserPage.of(
-                        user,
-                        usage,
-                        user.isAnonymous()
-                                ? connection.loop().network().anonymousClients().latest()
-                                : null));
+    private static void show(HttpConnection connection, Request request, UserStatus user) {
+        UserStatus shown = UserAdmin.isAnonymous(user)
+                ? user.withClients(
+                        connection.loop().network().anonymousClients().latest())
+                : user;
+        connection.document(request, user.revision(), AnswerWriter.utf8(shown.toJson()));
     }
 
     private static void whoami(HttpConnection connection, Request request, byte[] body) {
-        connection.json(request, UserPage.ofCaller(UserStatus.of(request.caller())));
+        connection.json(
+                request, AnswerWriter.utf8(UserAdmin.self(request.caller()).toWhoamiJson()));
     }
 
     // ---- Changing ----
@@ -87,10 +82,6 @@ final class UserEndpoints {
         Conditions.Demand demand = parameters.head().conditions().demand(true, false);
         return (connection, request, json) -> {
             UserJson user = UserJson.parse(json);
-            List<UserStatus.Grant> rights = user.rights().stream()
-                    .map(right -> new UserStatus.Grant(
-                            Permission.valueOf(right.name().toUpperCase(Locale.ROOT)), right.prefix()))
-                    .toList();
             AtomicReference<@Nullable UserStatus> changed = new AtomicReference<>();
             change(
                     connection,
@@ -102,7 +93,7 @@ final class UserEndpoints {
                                     request.caller(),
                                     name,
                                     user.disabled(),
-                                    rights,
+                                    user.rights(),
                                     expected(connection, demand),
                                     force,
                                     request.deadlineNanos(),
@@ -110,14 +101,14 @@ final class UserEndpoints {
                                         changed.set(now);
                                         callback.accept(failure);
                                     }),
-                    () -> show(connection, request, Objects.requireNonNull(changed.get()), null));
+                    () -> show(connection, request, Objects.requireNonNull(changed.get())));
         };
     }
 
     private static Expected expected(HttpConnection connection, Conditions.@Nullable Demand demand) {
         if (demand instanceof Conditions.Demand.Revision(RevisionToken token)) {
             boolean ofThisStore =
-                    token.incarnation() == connection.server().service().incarnation();
+                    token.incarnation() == connection.server().keys().incarnation();
             return new Expected.Unchanged(ofThisStore ? token.revision() : Long.MAX_VALUE);
         }
         return demand == null ? new Expected.Anything() : new Expected.Absent();
@@ -141,7 +132,7 @@ final class UserEndpoints {
         String expires = parameters.optionalText("expires");
         Duration lifetime = expires == null ? null : ParameterText.lifetime("expires", expires);
         return (connection, request, body) -> {
-            String[] secret = new String[1];
+            NewSecret[] secret = new NewSecret[1];
             change(
                     connection,
                     request,
@@ -149,7 +140,7 @@ final class UserEndpoints {
                             .server()
                             .users()
                             .addSecret(request.caller(), name, lifetime, request.deadlineNanos(), callback),
-                    () -> connection.json(request, UserPage.ofSecret(secret[0])));
+                    () -> connection.json(request, AnswerWriter.utf8(secret[0].toJson())));
         };
     }
 

@@ -1,6 +1,7 @@
 package dev.varve.server.net;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.protocol.UserStatus;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
@@ -23,9 +24,6 @@ public final class AnonymousClients {
     @GuardedBy("this")
     private final Map<String, Instant> seen = new LinkedHashMap<>();
 
-    /** An address, and the time of its last request. */
-    public record Seen(String address, Instant time) {}
-
     public AnonymousClients(InstantSource clock) {
         this.clock = clock;
     }
@@ -39,9 +37,9 @@ public final class AnonymousClients {
     }
 
     /** Returns the addresses, the latest one first. */
-    public synchronized List<Seen> latest() {
-        List<Seen> latest = new ArrayList<>();
-        seen.forEach((address, time) -> latest.addFirst(new Seen(address, time)));
+    public synchronized List<UserStatus.Client> latest() {
+        List<UserStatus.Client> latest = new ArrayList<>();
+        seen.forEach((address, time) -> latest.addFirst(new UserStatus.Client(address, time)));
         return latest;
     }
 }

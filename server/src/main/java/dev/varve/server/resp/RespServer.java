@@ -1,13 +1,13 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Times;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.admin.ClusterStatus;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;

@@ -1,5 +1,8 @@
 package dev.varve.service.admin;
 
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.DamageReport;
+import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
@@ -32,7 +35,7 @@ public final class ClusterAdmin {
 
     /** The cluster as this node sees it. */
     public ClusterStatus status() {
-        return ClusterStatus.of(served.view());
+        return Statuses.of(served.view());
     }
 
     /**
@@ -129,7 +132,7 @@ public final class ClusterAdmin {
 
     /** The known damage to the files of this node. */
     public DamageReport damage() {
-        return DamageReport.of(store().scrubStatus());
+        return Statuses.of(store().scrubStatus());
     }
 
     /** Starts to read all files of this node and to verify their checksums, unless that is running. */
@@ -145,10 +148,10 @@ public final class ClusterAdmin {
         served.compare((digests, failure) -> callback.accept(of(failure)));
     }
 
-    /** The result of the last comparison by this node; null if there was none. */
-    public @Nullable ReplicaComparison lastComparison() {
+    /** The result of the last comparison by this node; {@link ReplicaComparison#NONE} if there was none. */
+    public ReplicaComparison lastComparison() {
         var digests = served.lastCompared();
-        return digests == null ? null : ReplicaComparison.of(digests);
+        return digests == null ? ReplicaComparison.NONE : Statuses.of(digests);
     }
 
     private Store store() {

@@ -6,6 +6,9 @@ import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
+import dev.varve.protocol.NewSecret;
+import dev.varve.protocol.UserRight;
+import dev.varve.protocol.UserStatus;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -21,7 +24,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows and changes users. Every caller needs the right {@code admin}. No call blocks. A callback is called once, on
+ * Shows and changes users. A caller needs the right {@code admin}. No call blocks. A callback is called once, on
  * any thread, with null or the failure; it must not block. Thread-safe.
  */
 public final class UserAdmin {
@@ -57,7 +60,7 @@ public final class UserAdmin {
         caller.require(Permission.ADMIN);
         return served.users().known().table().all().stream()
                 .sorted(Comparator.comparing(User::name))
-                .map(UserStatus::of)
+                .map(Statuses::of)
                 .toList();
     }
 
@@ -72,15 +75,25 @@ public final class UserAdmin {
         if (user == null) {
             throw new ServiceException(ServiceException.Kind.USER_NOT_FOUND, "there is no user '" + name + "'");
         }
-        return UserStatus.of(user);
+        return Statuses.of(user);
+    }
+
+    /** The user who sends a request. Needs no right. */
+    public static UserStatus self(Caller caller) {
+        return Statuses.of(caller.user());
+    }
+
+    /** True for the user to whom requests without a secret belong. */
+    public static boolean isAnonymous(UserStatus user) {
+        return user.name().equals(User.ANONYMOUS);
     }
 
     /** Asks all nodes when the secrets of a user were last used. A node that does not answer is named in the result. */
-    public void usage(Caller caller, UserStatus user, Consumer<SecretUsage> callback) {
+    public void usage(Caller caller, UserStatus user, Consumer<UserStatus> callback) {
         caller.require(Permission.ADMIN);
         List<Long> ids =
                 user.secrets().stream().map(secret -> Secret.idOf(secret.id())).toList();
-        served.users().known().uses().everywhere(ids, report -> callback.accept(SecretUsage.of(report)));
+        served.users().known().uses().everywhere(ids, report -> callback.accept(Statuses.withUses(user, report)));
     }
 
     // ---- Changes ----
@@ -95,7 +108,7 @@ public final class UserAdmin {
             Caller caller,
             String name,
             boolean disabled,
-            List<UserStatus.Grant> rights,
+            List<UserRight> rights,
             Expected expected,
             boolean force,
             long deadlineNanos,
@@ -106,7 +119,7 @@ public final class UserAdmin {
             case Expected.Unchanged unchanged -> unchanged.revision();
         };
         UserChange change = new UserChange.Put(
-                name, disabled, rights.stream().map(UserStatus.Grant::right).toList(), condition, force);
+                name, disabled, rights.stream().map(Statuses::right).toList(), condition, force);
         String action = expected instanceof Expected.Absent ? "user-add" : "user-change";
         change(caller, action, change, deadlineNanos, callback);
     }
@@ -149,7 +162,7 @@ public final class UserAdmin {
      * @param lifetime after which time it expires; null for never
      * @return the secret. It is valid once the callback was called without a failure, and can never be read again
      */
-    public String addSecret(
+    public NewSecret addSecret(
             Caller caller,
             String name,
             @Nullable Duration lifetime,
@@ -163,7 +176,7 @@ public final class UserAdmin {
                 new UserChange.AddSecret(name, Secret.id(secret), Secret.hash(secret), lifetimeMicros),
                 deadlineNanos,
                 callback);
-        return secret;
+        return new NewSecret(Secret.text(Secret.id(secret)), secret);
     }
 
     /** Removes a secret. */
@@ -192,7 +205,7 @@ public final class UserAdmin {
             ServiceException failure = failure(outcome);
             audit.done(caller, action, change.name(), failure);
             User user = outcome.user();
-            callback.accept(user == null ? null : UserStatus.of(user), failure);
+            callback.accept(user == null ? null : Statuses.of(user), failure);
         });
     }
 
