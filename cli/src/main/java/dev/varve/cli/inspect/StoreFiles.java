@@ -9,15 +9,13 @@ import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.manifest.Manifest;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -28,9 +26,9 @@ final class StoreFiles implements AutoCloseable {
     private final FileSystem files = DiskFileSystem.instance();
     private final List<String> names;
     private final FileName manifest;
-    private final @Nullable AutoCloseable lock;
+    private final Closeable lock;
 
-    private StoreFiles(Path directory, List<String> names, FileName manifest, @Nullable AutoCloseable lock) {
+    private StoreFiles(Path directory, List<String> names, FileName manifest, Closeable lock) {
         this.directory = directory;
         this.names = names;
         this.manifest = manifest;
@@ -54,32 +52,14 @@ final class StoreFiles implements AutoCloseable {
         return new StoreFiles(directory, names, manifest, lock(directory, files));
     }
 
-    /**
-     * Takes the lock of the store, where there is one: a copy may have none, and may be on a device that is read-only.
-     */
-    private static @Nullable AutoCloseable lock(Path directory, FileSystem files) throws IOException {
-        Path path = directory.resolve(FileName.LOCK);
-        if (!Files.isReadable(path)) {
-            return null;
-        }
+    private static Closeable lock(Path directory, FileSystem files) throws IOException {
         try {
-            return Files.isWritable(path) ? files.lock(path) : lockToRead(path);
+            return files.lockToRead(directory.resolve(FileName.LOCK));
         } catch (FileSystem.LockedException e) {
             throw new Failure(
                     "A server is using the store in " + directory + ". Stop it first, or use a copy of the directory.",
                     e);
         }
-    }
-
-    /** Takes a lock that many readers may have, but not beside a server. */
-    private static AutoCloseable lockToRead(Path path) throws IOException {
-        FileChannel channel = FileChannel.open(path, StandardOpenOption.READ);
-        FileLock lock = channel.tryLock(0, Long.MAX_VALUE, true);
-        if (lock == null) {
-            channel.close();
-            throw new FileSystem.LockedException("another process holds the lock on " + path);
-        }
-        return channel;
     }
 
     /** The names in the directory. */
@@ -174,14 +154,6 @@ final class StoreFiles implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        if (lock != null) {
-            try {
-                lock.close();
-            } catch (IOException e) {
-                throw e;
-            } catch (Exception e) {
-                throw new IOException("The lock of " + directory + " could not be released", e);
-            }
-        }
+        lock.close();
     }
 }

@@ -1,8 +1,10 @@
 package dev.varve.storage.engine;
 
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.EntryScanner;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.manifest.ReplayStart;
 import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
@@ -15,18 +17,24 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DurableEntries {
 
+    /** An answer to an archive ends with the entry that brings its records to this size. */
+    public static final int ANSWER_BYTES = 8 << 20;
+
     private final Log log;
     private final VersionSet versions;
     private final EntryScanner scanner;
-    private final long timeMicros;
+    private final ReplayStart checkpoint;
     private final long lastIndex;
 
+    /** Identifies an entry. Index and term are not enough: a server that was reset to an old copy uses both again. */
+    public record Mark(long index, long term, long timeMicros) {}
+
     /** Fsyncs the log if writes with the durability {@code accepted} are not on the device yet. */
-    DurableEntries(Log log, VersionSet versions, Applier applier) throws IOException {
+    DurableEntries(Log log, VersionSet versions, Applier applier, ReplayStart checkpoint) throws IOException {
         this.log = log;
         this.versions = versions;
         this.scanner = log.scanner();
-        this.timeMicros = log.clock().micros(); // Read first: what was applied by then is among the entries.
+        this.checkpoint = checkpoint;
         long applied = applier.applied().index();
         if (log.durableIndex() < applied && log.failure() == null) {
             log.force();
@@ -39,9 +47,16 @@ public final class DurableEntries {
         return lastIndex;
     }
 
-    /** Returns the cluster time at which this reader was created, in microseconds since 1970. */
-    public long timeMicros() {
-        return timeMicros;
+    /** Returns the mark of an entry, or of index 0; null if neither the log nor the checkpoint has it. */
+    public @Nullable Mark mark(long index) throws IOException {
+        if (index == 0) {
+            return new Mark(0, 0, 0);
+        }
+        if (index == checkpoint.appliedIndex()) {
+            return new Mark(index, checkpoint.appliedTerm(), checkpoint.timeMicros());
+        }
+        RecordHeader header = reading(index, () -> scanner.move(index, lastIndex));
+        return header == null ? null : new Mark(index, header.term(), header.timeMicros());
     }
 
     /** Returns the size of an entry's record, without reading its payload; -1 if the log no longer has the entry. */

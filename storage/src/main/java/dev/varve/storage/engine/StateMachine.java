@@ -360,7 +360,7 @@ public final class StateMachine implements Closeable {
 
     /** Returns a reader of the entries that are applied and fsynced now. May fsync the log. */
     public DurableEntries durableEntries() throws IOException {
-        return new DurableEntries(log, versions, applier);
+        return new DurableEntries(log, versions, applier, lastCheckpoint());
     }
 
     // ------------------------------------------------------------------------------------------------------ parts

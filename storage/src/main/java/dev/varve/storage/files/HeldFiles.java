@@ -6,7 +6,6 @@ import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
-import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.LogCopy;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.Closeable;
@@ -28,8 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HeldFiles implements Closeable {
 
-    private final FileSystem files;
-    private final Ticker ticker;
+    private final Environment environment;
     private final Path directory;
     private final ShippedState contents;
     private final Map<FileName, Long> modifiedMicros;
@@ -44,24 +42,31 @@ public final class HeldFiles implements Closeable {
 
     private @Nullable FileName openName;
 
-    /** The hold has ended, so its files cannot be read. The message gives the reason. */
+    /** The hold has ended, so its files cannot be read. */
     public static final class EndedException extends IOException {
 
         private static final long serialVersionUID = 1L;
 
+        private final String reason;
+
         EndedException(String reason) {
-            super("the hold has ended: " + reason);
+            super("the hold has ended, because " + reason);
+            this.reason = reason;
+        }
+
+        /** Returns the reason as a clause. */
+        public String reason() {
+            return reason;
         }
     }
 
     private HeldFiles(
             Environment environment, Path directory, ShippedState contents, Map<FileName, Long> modifiedMicros) {
-        this.files = environment.files();
-        this.ticker = environment.ticker();
+        this.environment = environment;
         this.directory = directory;
         this.contents = contents;
         this.modifiedMicros = modifiedMicros;
-        this.usedNanos = ticker.nanos();
+        this.usedNanos = environment.ticker().nanos();
     }
 
     /**
@@ -73,8 +78,17 @@ public final class HeldFiles implements Closeable {
      */
     public static HeldFiles link(Environment environment, Path data, String name, ManifestState state)
             throws IOException {
+        return link(environment, data, data.resolve(FileName.HELD).resolve(name), state);
+    }
+
+    /** Returns a second hold of the same files. The store does not know it, so it lasts when the store is closed. */
+    public HeldFiles linkAgain(String name) throws IOException {
+        return link(environment, directory, directory.resolveSibling(name), contents.state());
+    }
+
+    private static HeldFiles link(Environment environment, Path data, Path directory, ManifestState state)
+            throws IOException {
         FileSystem files = environment.files();
-        Path directory = data.resolve(FileName.HELD).resolve(name);
         remove(files, directory);
         files.createDirectories(directory);
         List<ShippedFile> shipped = new ArrayList<>();
@@ -157,6 +171,12 @@ public final class HeldFiles implements Closeable {
         return piece.array();
     }
 
+    /** Like the other method, but reads into a buffer. Returns the number of bytes, 0 at the end of the file. */
+    public synchronized int read(FileName name, long offset, ByteBuffer target) throws IOException {
+        use();
+        return open(name).read(target, offset);
+    }
+
     /**
      * Records that the hold is still needed. Never blocks.
      *
@@ -167,12 +187,12 @@ public final class HeldFiles implements Closeable {
         if (reason != null) {
             throw new EndedException(reason);
         }
-        usedNanos = ticker.nanos();
+        usedNanos = environment.ticker().nanos();
     }
 
     /** Returns the time since the last use. */
     public long idleNanos() {
-        return ticker.nanos() - usedNanos;
+        return environment.ticker().nanos() - usedNanos;
     }
 
     /** True once the hold has ended. */
@@ -189,7 +209,7 @@ public final class HeldFiles implements Closeable {
             return last;
         }
         closeFile();
-        StoreFile next = files.openForRead(directory.resolve(name.toString()));
+        StoreFile next = environment.files().openForRead(directory.resolve(name.toString()));
         open = next;
         openName = name;
         return next;
@@ -215,7 +235,7 @@ public final class HeldFiles implements Closeable {
             try {
                 closeFile();
             } finally {
-                remove(files, directory);
+                remove(environment.files(), directory);
             }
         }
     }

@@ -217,6 +217,23 @@ public final class DiskFileSystem implements FileSystem {
         }
     }
 
+    /** If the file cannot be written, as on a read-only device, takes a lock that many readers may share. */
+    @Override
+    public Closeable lockToRead(Path file) throws IOException {
+        if (!Files.isReadable(file)) {
+            return () -> {};
+        }
+        if (Files.isWritable(file)) {
+            return FileSystem.super.lockToRead(file);
+        }
+        FileChannel channel = FileChannel.open(file, StandardOpenOption.READ);
+        if (channel.tryLock(0, Long.MAX_VALUE, true) == null) {
+            channel.close();
+            throw heldElsewhere(file);
+        }
+        return channel;
+    }
+
     private static void unlock(Object key, Closeable lock) throws IOException {
         synchronized (LOCKED) {
             LOCKED.remove(key);

@@ -1,5 +1,6 @@
 package dev.varve.storage.io;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -101,6 +102,26 @@ public interface FileSystem {
      * @throws LockedException if the file is already locked
      */
     AutoCloseable lock(Path file) throws IOException;
+
+    /**
+     * Like {@link #lock}, for a reader that must change nothing. Locks nothing if the file does not exist, as in a copy
+     * of a store.
+     */
+    default Closeable lockToRead(Path file) throws IOException {
+        if (!exists(file)) {
+            return () -> {};
+        }
+        AutoCloseable lock = lock(file);
+        return () -> {
+            try {
+                lock.close();
+            } catch (IOException | RuntimeException e) {
+                throw e;
+            } catch (Exception e) {
+                throw new IOException("the lock on " + file + " could not be released", e);
+            }
+        };
+    }
 
     /** The file is already locked. */
     final class LockedException extends IOException {

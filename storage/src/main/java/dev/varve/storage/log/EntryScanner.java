@@ -52,7 +52,7 @@ public final class EntryScanner {
      */
     public RecordHeader move(long next, long applied) throws IOException {
         Segment current = segment;
-        if (current == null || next != index + 1 || !follows(applied)) {
+        if (current == null || (next != index && (next != index + 1 || !follows(applied)))) {
             long position = positions.position(next);
             current = segments.get(LogPosition.segmentNumber(position));
             if (!current.equals(segment)) {
@@ -60,7 +60,7 @@ public final class EntryScanner {
             }
             offset = LogPosition.offset(position);
             lastOfRun = next;
-        } else {
+        } else if (next != index) {
             offset += length;
         }
         segment = current;
