@@ -54,6 +54,7 @@
 
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.7</assertj.version>
+    <aws-sdk.version>2.59.7</aws-sdk.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <errorprone.version>2.52.0</errorprone.version>
     <hash4j.version>0.31.0</hash4j.version>
@@ -76,6 +77,7 @@
     <prometheus.version>1.10.0</prometheus.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
+    <tink.version>1.24.0</tink.version>
     <zstd.version>1.5.7-28</zstd.version>
   </properties>
 
@@ -198,6 +200,43 @@
         <scope>import</scope>
       </dependency>
 
+      <!-- Buckets. The SDK uses the HTTP client of the JDK: its own would bring Netty 4.1 beside our 4.2. -->
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>s3</artifactId>
+        <version>${aws-sdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>sts</artifactId>
+        <version>${aws-sdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>url-connection-client</artifactId>
+        <version>${aws-sdk.version}</version>
+      </dependency>
+
       <!-- Formats of text -->
       <dependency>
         <groupId>tools.jackson.core</groupId>
@@ -309,6 +348,22 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
         <version>${archunit.version}</version>
+      </dependency>
+      <!-- Checks the format of encrypted objects. That part of it needs no other library. -->
+      <dependency>
+        <groupId>com.google.crypto.tink</groupId>
+        <artifactId>tink</artifactId>
+        <version>${tink.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.google.protobuf</groupId>
+            <artifactId>protobuf-java</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>com.google.code.gson</groupId>
+            <artifactId>gson</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>com.code-intelligence</groupId>
@@ -521,6 +576,10 @@
                     <exclude>org.lz4:lz4-java</exclude>
                     <exclude>org.rocksdb:rocksdbjni</exclude>
                     <exclude>io.netty:netty-all</exclude>
+                    <exclude>software.amazon.awssdk:netty-nio-client</exclude>
+                    <exclude>software.amazon.awssdk:apache-client</exclude>
+                    <exclude>software.amazon.awssdk:apache5-client</exclude>
+                    <exclude>com.google.crypto.tink:tink:*:jar:compile</exclude>
                   </excludes>
                 </bannedDependencies>
               </rules>

@@ -10,6 +10,8 @@ module dev.varve.backup {
 
     exports dev.varve.backup.catalog to
             dev.varve.cli;
+    exports dev.varve.backup.encryption to
+            dev.varve.cli;
     exports dev.varve.backup.format to
             dev.varve.cli;
     exports dev.varve.backup.progress to
