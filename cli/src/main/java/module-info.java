@@ -17,6 +17,17 @@ module dev.varve.cli {
     requires org.jline.terminal;
     requires org.slf4j;
     requires org.snakeyaml.engine;
+    requires software.amazon.awssdk.auth;
+    requires software.amazon.awssdk.awscore;
+    requires software.amazon.awssdk.core;
+    requires software.amazon.awssdk.http;
+    requires software.amazon.awssdk.http.urlconnection;
+    requires software.amazon.awssdk.profiles;
+    requires software.amazon.awssdk.regions;
+    requires software.amazon.awssdk.retries;
+    requires software.amazon.awssdk.retries.api;
+    requires software.amazon.awssdk.services.s3;
+    requires software.amazon.awssdk.utils;
     requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;
 
@@ -35,6 +46,8 @@ module dev.varve.cli {
     opens dev.varve.cli.backup to
             info.picocli;
     opens dev.varve.cli.bench to
+            info.picocli;
+    opens dev.varve.cli.bucket to
             info.picocli;
     opens dev.varve.cli.cluster to
             info.picocli;

@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.cli.bucket.DefaultChains;
 import dev.varve.storage.io.Ticker;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param ticker measures how long things take
  * @param outTerminal whether people read standard output
  * @param secretPrompt asks the person at standard input for a secret, who may give none; null if it is no terminal
+ * @param defaultChains finds credentials for Amazon S3
  */
 public record Console(
         InputStream in,
@@ -35,7 +37,8 @@ public record Console(
         Map<String, String> environment,
         Ticker ticker,
         boolean outTerminal,
-        @Nullable Supplier<@Nullable String> secretPrompt) {
+        @Nullable Supplier<@Nullable String> secretPrompt,
+        DefaultChains defaultChains) {
 
     private static final Path STANDARD_INPUT = Path.of("/proc/self/fd/0");
     private static final Path STANDARD_OUTPUT = Path.of("/proc/self/fd/1");
@@ -54,7 +57,21 @@ public record Console(
                 System.getenv(),
                 Ticker.system(),
                 isTerminal(STANDARD_OUTPUT),
-                isTerminal(STANDARD_INPUT) ? new SecretPrompt(System.in, System.err)::ask : null);
+                isTerminal(STANDARD_INPUT) ? new SecretPrompt(System.in, System.err)::ask : null,
+                DefaultChains.SYSTEM);
+    }
+
+    /** One without access to Amazon S3. */
+    public Console(
+            InputStream in,
+            OutputStream out,
+            PrintStream err,
+            boolean terminal,
+            Map<String, String> environment,
+            Ticker ticker,
+            boolean outTerminal,
+            @Nullable Supplier<@Nullable String> secretPrompt) {
+        this(in, out, err, terminal, environment, ticker, outTerminal, secretPrompt, DefaultChains.NONE);
     }
 
     /** One whose standard input and output are files or pipes. */
