@@ -1,32 +1,75 @@
 package dev.varve.cli.backup;
 
+import dev.varve.backup.encryption.EncryptionKey;
 import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.Repository;
 import dev.varve.cli.Console;
+import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Usage;
+import dev.varve.cli.bucket.BucketOptions;
 import dev.varve.storage.io.Environment;
-import java.io.IOException;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Names a repository and opens it. */
+/** Names a repository and its key, and opens it. */
 public final class RepositoryOptions {
 
-    @Parameters(index = "0", paramLabel = "REPOSITORY", description = "The directory that has the backups.")
+    private static final String KEY_OPTION = "--encryption-key-file";
+    private static final String KEY_VARIABLE = "VARVE_ENCRYPTION_KEY_FILE";
+
+    /** Another scheme, or a mistyped {@code s3://}. A backup into a local directory of that name would fool the user. */
+    private static final Pattern URL = Pattern.compile("(?is)(s3:|[a-z][a-z0-9+.-]*:/).*");
+
+    @Parameters(
+            index = "0",
+            paramLabel = "REPOSITORY",
+            description = "The directory that has the backups, or s3://BUCKET/PREFIX.")
     private String location = "";
 
+    @Mixin
+    private BucketOptions bucket = new BucketOptions();
+
+    @Option(
+            names = KEY_OPTION,
+            paramLabel = "FILE",
+            description = "File with the key of an encrypted repository, as 'varve secret' prints it. The first backup"
+                    + " decides whether a repository is encrypted. Default: the environment variable " + KEY_VARIABLE
+                    + ".")
+    private @Nullable Path keyFile;
+
     /** Returns the repository, which the caller closes. Reads and writes nothing. */
-    public Repository repository(Console console, Environment environment) throws IOException {
-        if (location.isEmpty() || location.contains("://")) {
-            throw new Usage("The repository must be a directory.");
+    public Repository repository(Console console, Environment environment) {
+        Repository remote = bucket.open(location, console);
+        if (remote != null) {
+            return remote;
+        }
+        if (location.isEmpty() || URL.matcher(location).matches()) {
+            throw new Usage("The repository must be a directory or s3://BUCKET/PREFIX. For another store than Amazon"
+                    + " S3, add --s3-endpoint URL.");
         }
         return new DirectoryRepository(environment, new Paths(console.environment()).convert(location));
     }
 
     /** Returns the cipher of the repository's key, or null if no key is given. */
-    public @Nullable ObjectCipher cipher(Console console, Environment environment) throws IOException {
-        return null;
+    public @Nullable ObjectCipher cipher(Console console, Environment environment) {
+        String named = console.environment().getOrDefault(KEY_VARIABLE, "");
+        if (keyFile == null && named.isEmpty()) {
+            return null;
+        }
+        String source = keyFile != null ? KEY_OPTION : KEY_VARIABLE;
+        Path file = keyFile != null ? keyFile : new Paths(console.environment()).convert(named);
+        EncryptionKey key =
+                EncryptionKey.parse(CredentialFile.hidden(source, file).strip(), environment.random());
+        if (key == null) {
+            throw new Usage("The file " + file + " of " + source + " does not contain a key. It must have only the"
+                    + " line that 'varve secret' prints. Passwords are refused, because they can be guessed.");
+        }
+        return key;
     }
 }
