@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The answering side of the {@link JoinProtocol}. Every node answers, and the leader decides.
+ * The answering side of the {@code JoinProtocol}. Every node answers, and the leader decides.
  *
  * <p>The leader adds one node at a time. It first brings the node up to date, and then lets it vote, unless it is a
  * learner. Meanwhile JRaft changes no other members and does not transfer leadership. Therefore a node that needs more

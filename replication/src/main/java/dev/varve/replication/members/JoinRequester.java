@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * The asking side of the {@link JoinProtocol}. This node asks all others until it sees itself among the members, and
+ * The asking side of the {@code JoinProtocol}. This node asks all others until it sees itself among the members, and
  * remembers why the leader refuses or delays it. Thread-safe.
  */
 public final class JoinRequester {
