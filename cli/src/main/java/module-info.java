@@ -10,6 +10,12 @@ module dev.varve.cli {
     requires dev.varve.server;
     requires dev.varve.storage;
     requires info.picocli;
+    requires io.netty.buffer;
+    requires io.netty.codec;
+    requires io.netty.codec.http;
+    requires io.netty.common;
+    requires io.netty.handler;
+    requires io.netty.transport;
     requires java.management;
     requires me.tongfei.progressbar;
     requires org.apache.commons.compress;

@@ -316,7 +316,7 @@ public final class BenchCommand implements Callable<Integer> {
         };
     }
 
-    private Measurement measure(LoadGenerator generator, Workload workload) throws IOException {
+    private Measurement measure(LoadGenerator generator, Workload workload) {
         long nanos = measuredNanos();
         long most = operations == null ? Long.MAX_VALUE : operations;
         long began = console.ticker().nanos();

@@ -1,16 +1,21 @@
 package dev.varve.cli.bench;
 
 import dev.varve.storage.io.Ticker;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.ManualIoEventLoop;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.util.concurrent.Future;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -18,22 +23,32 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /** Sends requests over many connections from the calling thread, and measures their answers. */
-final class LoadGenerator implements AutoCloseable {
+final class LoadGenerator implements BenchConnection.Listener, AutoCloseable {
 
-    private static final int RECEIVE_BYTES = 256 << 10;
-    private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final long REQUEST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+    /** The limit for connecting, and for each answer. */
+    static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    private static final int RECEIVE_BYTES_MAX = 256 << 10;
     private static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** The selector sleeps for whole milliseconds only; shorter pauses are naps between looks at it. */
+    /** The event loop sleeps only for whole milliseconds. Shorter pauses are naps between two polls. */
     private static final long NAP_NANOS_MAX = TimeUnit.MICROSECONDS.toNanos(20);
 
     private final Ticker ticker;
     private final RequestWriter writer;
     private final long valueBytes;
-    private final Selector selector = Selector.open();
+    private final @Nullable SSLContext tls;
+    private final ManualIoEventLoop loop = new ManualIoEventLoop(Thread.currentThread(), NioIoHandler.newFactory());
+    private final Bootstrap bootstrap = new Bootstrap()
+            .group(loop)
+            .channel(NioSocketChannel.class)
+            .option(ChannelOption.TCP_NODELAY, true)
+            .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) TIMEOUT.toMillis())
+            .option(ChannelOption.RECVBUF_ALLOCATOR, new AdaptiveRecvByteBufAllocator(2048, 2048, RECEIVE_BYTES_MAX));
     private final List<BenchConnection> connections = new ArrayList<>();
     private final Deque<BenchConnection> idle = new ArrayDeque<>();
-    private final ByteBuffer in = ByteBuffer.allocateDirect(RECEIVE_BYTES);
+
+    /** Null between runs. */
+    private @Nullable Course current;
 
     /**
      * One run.
@@ -85,19 +100,28 @@ final class LoadGenerator implements AutoCloseable {
         this.writer = writer;
         this.valueBytes = valueBytes;
         this.ticker = ticker;
-        try {
-            for (int i = 0; i < clients; i++) {
-                InetSocketAddress address = addresses.get(i % addresses.size());
-                BenchConnection connection =
-                        new BenchConnection(address, tls, selector, Math.toIntExact(writer.bytesMax()));
-                connections.add(connection);
-                connection.connect();
-                idle.add(connection);
+        this.tls = tls;
+        for (int i = 0; i < clients; i++) {
+            connections.add(new BenchConnection(addresses.get(i % addresses.size()), this));
+            Future<Void> ready = connect(connections.getLast());
+            while (!ready.isDone()) {
+                loop.run(SWEEP_NANOS);
             }
-        } catch (IOException e) {
-            close();
-            throw e;
+            if (!ready.isSuccess()) {
+                close();
+                throw ready.cause() instanceof IOException e ? e : new IOException(ready.cause());
+            }
         }
+    }
+
+    private Future<Void> connect(BenchConnection connection) {
+        return connection.connect(bootstrap, tls).addListener(ready -> {
+            if (ready.isSuccess()) {
+                idle.add(connection);
+            } else {
+                broke(connection, "connection refused");
+            }
+        });
     }
 
     /**
@@ -105,8 +129,9 @@ final class LoadGenerator implements AutoCloseable {
      *
      * @param watch sees the measurement ten times a second
      */
-    Measurement run(Run run, Consumer<Measurement> watch) throws IOException {
+    Measurement run(Run run, Consumer<Measurement> watch) {
         Course course = new Course(run);
+        current = course;
         long nextSweep = course.begunAt;
         while (true) {
             long now = ticker.nanos();
@@ -115,13 +140,14 @@ final class LoadGenerator implements AutoCloseable {
                 break;
             }
             if (now >= nextSweep) {
-                sweep(course, now);
+                sweep(now);
                 watch.accept(course.measurement);
                 nextSweep = now + SWEEP_NANOS;
             }
             long pause = over ? SWEEP_NANOS : startDue(course, now);
-            select(course, Math.min(pause, nextSweep - now));
+            poll(Math.min(pause, nextSweep - now));
         }
+        current = null;
         long tookNanos = ticker.nanos() - course.begunAt;
         course.measurement.took(tookNanos);
         if (run.ratePerSecond() > 0) {
@@ -148,49 +174,34 @@ final class LoadGenerator implements AutoCloseable {
 
     private void start(Course course, BenchConnection connection, long at, long now) {
         course.sent++;
-        try {
-            connection.send(course.run.workload().next(), writer, at, now);
-        } catch (IOException e) {
-            lost(course, connection, e);
-        }
+        connection.send(course.run.workload().next(), writer, at, now);
     }
 
-    private void select(Course course, long pauseNanos) throws IOException {
+    /** Handles what the connections have received, and waits for it at most for the given time. */
+    private void poll(long pauseNanos) {
         long pauseMillis = TimeUnit.NANOSECONDS.toMillis(pauseNanos);
-        int ready = pauseMillis > 0 ? selector.select(pauseMillis) : selector.selectNow();
-        if (ready == 0 && pauseMillis == 0) {
+        if (pauseMillis > 0) {
+            loop.run(TimeUnit.MILLISECONDS.toNanos(pauseMillis));
+        } else if (loop.runNow() == 0) {
             LockSupport.parkNanos(Math.min(pauseNanos, NAP_NANOS_MAX));
         }
-        if (ready > 0) {
-            for (SelectionKey key : selector.selectedKeys()) {
-                if (key.isValid() && key.attachment() instanceof BenchConnection connection) {
-                    handle(course, connection, key);
-                }
-            }
-            selector.selectedKeys().clear();
-        }
     }
 
-    private void handle(Course course, BenchConnection connection, SelectionKey key) {
-        try {
-            if (key.isWritable()) {
-                connection.flush();
-            }
-            if (!key.isReadable() || !connection.receive(in)) {
-                return;
-            }
-        } catch (IOException e) {
-            lost(course, connection, e);
-            return;
-        } catch (AnswerParser.MalformedAnswerException e) {
-            course.measurement.failed("malformed answer: " + e.getMessage());
-            disconnect(connection);
-            return;
-        }
+    @Override
+    public void answered(BenchConnection connection) {
+        Course course = Objects.requireNonNull(current, "a run awaits all its answers");
         long now = ticker.nanos();
-        answered(course, connection, now);
-        if (!connection.answer().keepAlive()) {
-            disconnect(connection);
+        Workload.Request request = connection.request();
+        if (connection.status() != 200) {
+            course.measurement.failed("status " + connection.status());
+        } else if (request.operation() == Operation.GET && connection.bodyBytes() != valueBytes) {
+            course.measurement.failed("value of a wrong size");
+        } else {
+            course.measurement.succeeded(request.operation(), now - connection.startedAt(), connection.bodyBytes());
+            course.run.workload().succeeded(request);
+        }
+        if (!connection.keepAlive()) {
+            connection.close();
         } else if (course.run.ratePerSecond() > 0 || course.isOver(now)) {
             idle.add(connection);
         } else {
@@ -198,57 +209,36 @@ final class LoadGenerator implements AutoCloseable {
         }
     }
 
-    private void answered(Course course, BenchConnection connection, long now) {
-        Workload.Request request = connection.request();
-        AnswerParser answer = connection.answer();
-        if (answer.status() != 200) {
-            course.measurement.failed("status " + answer.status());
-        } else if (request.operation() == Operation.GET && answer.bodyBytes() != valueBytes) {
-            course.measurement.failed("value of a wrong size");
-        } else {
-            course.measurement.succeeded(request.operation(), now - connection.startedAt(), answer.bodyBytes());
-            course.run.workload().succeeded(request);
-        }
-    }
-
-    private void lost(Course course, BenchConnection connection, IOException e) {
-        // A connection that breaks while nothing is asked is opened again without a word.
-        if (connection.isBusy()) {
-            course.measurement.failed(e instanceof ConnectException ? "connection refused" : "connection lost");
-        }
-        disconnect(connection);
-    }
-
-    /** Takes the connection out of use until the next sweep. */
-    private void disconnect(BenchConnection connection) {
-        connection.close();
+    @Override
+    public void broke(BenchConnection connection, @Nullable String error) {
         idle.remove(connection);
-        connection.retryAt(ticker.nanos());
+        if (error != null && current != null) {
+            current.measurement.failed(error);
+        }
     }
 
-    /** Gives up requests that take too long, and opens lost connections again. */
-    private void sweep(Course course, long now) {
-        for (BenchConnection connection : connections) {
-            if (connection.isBusy() && now - connection.sentAt() > REQUEST_NANOS_MAX) {
-                course.measurement.failed("no answer within 30 s");
-                disconnect(connection);
+    /** Gives up requests that take too long, and replaces closed connections. */
+    private void sweep(long now) {
+        for (int i = 0; i < connections.size(); i++) {
+            BenchConnection connection = connections.get(i);
+            if (connection.isBusy() && now - connection.sentAt() > TIMEOUT.toNanos()) {
+                connection.close();
+                broke(connection, "no answer within " + TIMEOUT.toSeconds() + " s");
             }
-            if (connection.isConnected() || now < connection.retryAt()) {
-                continue;
-            }
-            try {
-                connection.connect();
-                idle.add(connection);
-            } catch (IOException e) {
-                course.measurement.failed("connection refused");
-                connection.retryAt(now + RECONNECT_NANOS);
+            if (connection.isClosed()) {
+                connections.set(i, new BenchConnection(connection.address(), this));
+                var _ = connect(connections.get(i));
             }
         }
     }
 
     @Override
-    public void close() throws IOException {
+    public void close() {
+        current = null;
         connections.forEach(BenchConnection::close);
-        selector.close();
+        Future<?> terminated = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+        while (!terminated.isDone()) {
+            loop.runNow();
+        }
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.cli.bench;
 
-import java.nio.ByteBuffer;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
@@ -8,10 +9,12 @@ import org.jspecify.annotations.Nullable;
 /** Writes requests as bytes. For one thread. */
 final class RequestWriter {
 
-    /** Keys have so many digits behind their prefix, so that their order is that of their numbers. */
+    /** Keys have so many digits after their prefix, so that their order is that of their numbers. */
     static final int KEY_DIGITS = 12;
 
-    private static final int HEAD_BYTES_MAX = 2048;
+    /** Room for a head, without its prefixes and its tail. */
+    private static final int HEAD_BYTES = 96;
+
     private static final int VALUE_CHARS = 64;
 
     private final byte[] prefix;
@@ -48,74 +51,79 @@ final class RequestWriter {
         }
     }
 
-    /** No request is longer. */
-    long bytesMax() {
-        return HEAD_BYTES_MAX + Math.max(valueBytes, batchBytes());
-    }
-
     private long batchBytes() {
         return 2 + (long) batchSize * (prefix.length + KEY_DIGITS + valueBytes + 6L) - 1;
     }
 
-    /** Writes a request into an empty buffer. */
-    void write(Workload.Request request, ByteBuffer out) {
+    /** Returns a new buffer with the request. */
+    ByteBuf write(Workload.Request request, ByteBufAllocator allocator) {
+        long bodyBytes = switch (request.operation()) {
+            case PUT -> valueBytes;
+            case BATCH -> batchBytes();
+            case GET, RANGE -> 0;
+        };
+        ByteBuf out = allocator.ioBuffer(Math.toIntExact(HEAD_BYTES + 2L * prefix.length + tail.length + bodyBytes));
         switch (request.operation()) {
             case PUT -> {
-                out.put(PUT).put(prefix);
+                out.writeBytes(PUT).writeBytes(prefix);
                 digits(request.key(), out);
-                out.put(tail);
+                out.writeBytes(tail);
                 contentLength(valueBytes, out);
                 value(request.key(), out);
             }
             case GET -> {
-                out.put(GET).put(prefix);
+                out.writeBytes(GET).writeBytes(prefix);
                 digits(request.key(), out);
-                out.put(tail).put(END);
+                out.writeBytes(tail).writeBytes(END);
             }
             case RANGE -> {
-                out.put(RANGE).put(prefix);
+                out.writeBytes(RANGE).writeBytes(prefix);
                 digits(request.key(), out);
-                out.put(RANGE_END).put(prefix);
+                out.writeBytes(RANGE_END).writeBytes(prefix);
                 digits(request.key() + rangeLength - 1, out);
-                out.put(tail).put(END);
+                out.writeBytes(tail).writeBytes(END);
             }
             case BATCH -> batch(request.key(), out);
         }
+        return out;
     }
 
-    private void batch(long firstKey, ByteBuffer out) {
-        out.put(BATCH).put(tail);
+    private void batch(long firstKey, ByteBuf out) {
+        out.writeBytes(BATCH).writeBytes(tail);
         contentLength(batchBytes(), out);
-        out.put((byte) '{');
+        out.writeByte('{');
         for (int i = 0; i < batchSize; i++) {
             if (i > 0) {
-                out.put((byte) ',');
+                out.writeByte(',');
             }
-            out.put((byte) '"').put(prefix);
+            out.writeByte('"').writeBytes(prefix);
             digits(firstKey + i, out);
-            out.put(COLON);
+            out.writeBytes(COLON);
             value(firstKey + i, out);
-            out.put((byte) '"');
+            out.writeByte('"');
         }
-        out.put((byte) '}');
+        out.writeByte('}');
     }
 
-    private void value(long key, ByteBuffer out) {
-        out.put(text, (int) (key & 4095), valueBytes);
+    private void value(long key, ByteBuf out) {
+        out.writeBytes(text, (int) (key & 4095), valueBytes);
     }
 
-    private static void contentLength(long bytes, ByteBuffer out) {
-        out.put(CONTENT_LENGTH).put(ascii(Long.toString(bytes))).put(CRLF).put(END);
+    private static void contentLength(long bytes, ByteBuf out) {
+        out.writeBytes(CONTENT_LENGTH)
+                .writeBytes(ascii(Long.toString(bytes)))
+                .writeBytes(CRLF)
+                .writeBytes(END);
     }
 
-    private static void digits(long number, ByteBuffer out) {
-        int end = out.position() + KEY_DIGITS;
+    private static void digits(long number, ByteBuf out) {
+        int end = out.writerIndex() + KEY_DIGITS;
         long rest = number;
         for (int i = end - 1; i >= end - KEY_DIGITS; i--) {
-            out.put(i, (byte) ('0' + rest % 10));
+            out.setByte(i, (int) ('0' + rest % 10));
             rest /= 10;
         }
-        out.position(end);
+        out.writerIndex(end);
     }
 
     private static byte[] ascii(String text) {

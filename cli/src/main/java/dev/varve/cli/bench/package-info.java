@@ -1,11 +1,11 @@
 /**
  * {@code varve bench}: measures a server over HTTP.
  *
- * <p>The {@link dev.varve.cli.bench.LoadGenerator} drives all connections from one thread over a selector, each with
- * one request at a time, because whatever the generator costs is taken from a server on the same machine: its requests
- * are written straight into buffers by {@link dev.varve.cli.bench.RequestWriter}, and its answers are walked over by
- * {@link dev.varve.cli.bench.AnswerParser}, which keeps nothing of them. What was measured is in
- * {@link dev.varve.cli.bench.Measurement}.
+ * <p>The {@link dev.varve.cli.bench.LoadGenerator} runs one Netty event loop on the calling thread, with one request at
+ * a time on each connection. Its processor time is taken from a server on the same machine. So
+ * {@link dev.varve.cli.bench.RequestWriter} writes requests straight into buffers, and
+ * {@link dev.varve.cli.bench.BenchConnection} keeps only the status of an answer and the size of its body.
+ * {@link dev.varve.cli.bench.Measurement} has the results.
  *
  * <p><b>Two kinds of load.</b> Without a rate the loop is closed: each connection sends its next request when it has
  * the answer to the last one, and a latency is the time from sending to the end of the answer. With a rate it is open:

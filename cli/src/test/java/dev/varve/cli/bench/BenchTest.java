@@ -2,22 +2,23 @@ package dev.varve.cli.bench;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.storage.io.Ticker;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -31,52 +32,88 @@ import tools.jackson.core.ObjectReadContext;
 
 class BenchTest {
 
-    private static final String ANSWERS = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\nVarve-Leader: a\r\n\r\nabc"
-            + "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 Not Found\r\ncontent-length:0\r\nConnection: close\r\n\r\n"
-            + "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabcde\r\nA;x=y\r\n0123456789\r\n0\r\nT: v\r\n\r\n"
-            + "HTTP/1.1 204 No Content\r\n\r\n";
+    private static final String OK = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc";
+
+    /** Ends a scripted answer after which the server closes the connection. */
+    private static final String CLOSE = "<close>";
 
     private final Shell shell = new Shell();
 
-    @Test
-    void answersAreTakenApartInWhateverPiecesTheyCome() throws Exception {
-        byte[] bytes = ANSWERS.getBytes(US_ASCII);
-        for (int piece = 1; piece <= bytes.length; piece++) {
-            AnswerParser parser = new AnswerParser();
-            List<String> seen = new ArrayList<>();
-            for (int at = 0; at < bytes.length; at += piece) {
-                ByteBuffer in = ByteBuffer.wrap(bytes, at, Math.min(piece, bytes.length - at));
-                while (parser.take(in)) {
-                    seen.add(parser.status() + " " + parser.bodyBytes() + " " + parser.keepAlive());
+    /** Sends one get for each answer to a server that gives these answers in turn, and returns the measurement. */
+    private static Measurement answeredWith(String... answers) throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            Iterator<String> script = List.of(answers).iterator();
+            Thread.ofVirtual().start(() -> {
+                while (script.hasNext() && !socket.isClosed()) {
+                    try (Socket connection = socket.accept()) {
+                        String answer = "";
+                        while (!answer.endsWith(CLOSE)
+                                && connection.getInputStream().read(new byte[1024]) > 0) {
+                            answer = script.next();
+                            connection
+                                    .getOutputStream()
+                                    .write(answer.replace(CLOSE, "").getBytes(US_ASCII));
+                        }
+                    } catch (IOException closed) {
+                        // The client connects again, or the test is over.
+                    }
                 }
-                assertThat(in.hasRemaining()).isFalse();
+            });
+            List<InetSocketAddress> server = List.of((InetSocketAddress) socket.getLocalSocketAddress());
+            RequestWriter writer = new RequestWriter("h", "p", 3, 1, 1, null);
+            try (LoadGenerator generator = new LoadGenerator(server, null, 1, writer, 3, Ticker.system())) {
+                Workload gets =
+                        Workload.of(Operation.GET, KeyChooser.of(KeyDistribution.UNIFORM, 1, new SplittableRandom(1)));
+                return generator.run(
+                        new LoadGenerator.Run(gets, TimeUnit.MINUTES.toNanos(2), answers.length, 0), m -> {});
             }
-            assertThat(seen)
-                    .as("pieces of %d", piece)
-                    .containsExactly("200 3 true", "404 0 false", "200 15 true", "204 0 true");
         }
     }
 
     @Test
-    void whatIsNoAnswerIsMalformed() {
-        for (String wrong : List.of(
-                "SSH-2.0-x-long-enough\r\n",
-                "HTTP/1.1 200 OK\r\nContent-Length: x\r\n",
+    void answersOfEveryFormAreCounted() throws IOException {
+        Measurement measurement = answeredWith(
+                OK,
+                "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 Not Found\r\ncontent-length:0\r\nConnection: close\r\n\r\n"
+                        + CLOSE,
+                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n2;x=y\r\nbc\r\n0\r\nT: v\r\n\r\n",
+                "HTTP/1.1 204 No Content\r\n\r\n",
+                "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab",
+                "HTTP/1.1 200 OK\r\n\r\nabc" + CLOSE,
+                OK);
+        assertThat(measurement.errors())
+                .isEqualTo(Map.of("status 404", 1L, "status 204", 1L, "value of a wrong size", 1L));
+        assertThat(measurement.successCount()).isEqualTo(4);
+        assertThat(measurement.bodyBytes()).isEqualTo(12);
+    }
+
+    @Test
+    void aMalformedOrLostAnswerCountsOnceAndTheRunGoesOn() throws IOException {
+        Measurement measurement = answeredWith(
+                "SSH-2.0-x-long-enough two words\r\n",
+                "HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n",
                 "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n",
-                "HTTP/1.1 200 OK\r\nX: " + "y".repeat(10_000))) {
-            assertThatThrownBy(() -> new AnswerParser().take(ByteBuffer.wrap(wrong.getBytes(US_ASCII))))
-                    .isInstanceOf(AnswerParser.MalformedAnswerException.class);
-        }
+                "HTTP/1.1 200 OK\r\nX: " + "y".repeat(10_000),
+                OK + OK,
+                CLOSE,
+                "HTTP/1.1 200 OK\r\nContent-" + CLOSE,
+                "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\na" + CLOSE,
+                OK);
+        assertThat(measurement.errors())
+                .isEqualTo(Map.of(
+                        "malformed answer: not valid HTTP/1.1", 4L,
+                        "malformed answer: more than one answer to a request", 1L,
+                        "connection lost", 3L));
+        assertThat(measurement.successCount()).isEqualTo(1);
     }
 
     @Test
     void requestsAreWholeAndAsLongAsTheySay() {
         RequestWriter writer = new RequestWriter("h:1", "p-", 5, 10, 3, null);
-        ByteBuffer out = ByteBuffer.allocate((int) writer.bytesMax());
         for (Operation operation : Operation.values()) {
-            out.clear();
-            writer.write(new Workload.Request(operation, 42), out);
-            String text = new String(out.array(), 0, out.position(), US_ASCII);
+            ByteBuf out = writer.write(new Workload.Request(operation, 42), ByteBufAllocator.DEFAULT);
+            String text = out.toString(US_ASCII);
+            out.release();
             String body = text.substring(text.indexOf("\r\n\r\n") + 4);
             switch (operation) {
                 case PUT ->
