@@ -18,6 +18,8 @@ module dev.varve.backup {
             dev.varve.cli;
     exports dev.varve.backup.repository to
             dev.varve.cli;
+    exports dev.varve.backup.restore to
+            dev.varve.cli;
     exports dev.varve.backup.source to
             dev.varve.cli;
     exports dev.varve.backup.tasks to

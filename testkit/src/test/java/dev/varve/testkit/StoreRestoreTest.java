@@ -10,12 +10,12 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.StoreRestore;
-import dev.varve.storage.files.CheckpointFiles;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.UnusableDirectoryException;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
@@ -71,8 +71,11 @@ class StoreRestoreTest {
             try (StoreFile file = machine.files().openForRead(copy.resolve(name.toString()))) {
                 backup = Manifest.scan(file, name).state().shipped();
             }
-            for (FileName file : CheckpointFiles.names(backup)) {
-                FILES.put(file, machine.files().disk().bytes(copy.resolve(file.toString())));
+            for (FileName file : FileName.parseAll(machine.files().list(copy))) {
+                boolean data = file.kind() == FileKind.TABLE || file.kind() == FileKind.VALUES;
+                if (data || backup.segments().contains(file.id())) {
+                    FILES.put(file, machine.files().disk().bytes(copy.resolve(file.toString())));
+                }
             }
             for (int i = 1; i <= 20; i++) {
                 long first = MODEL.revision() + 1;

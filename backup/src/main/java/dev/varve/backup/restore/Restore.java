@@ -1,0 +1,114 @@
+package dev.varve.backup.restore;
+
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserRow;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.RestoreDirectory;
+import dev.varve.storage.files.UnusableDirectoryException;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.versions.RangeReader;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Makes a new store from a repository. The store belongs to a single server and is a new incarnation. A failed restore
+ * leaves a directory that servers refuse, and that the same call continues.
+ */
+public final class Restore {
+
+    private Restore() {}
+
+    /** Restores a moment with its deadlines and users. */
+    public static RestoreResult run(OpenRepository repository, Environment environment, Path directory, Moment moment)
+            throws IOException {
+        return run(repository, environment, directory, RestoreOptions.to(moment), ProgressListener.NONE);
+    }
+
+    /**
+     * Restores a moment. The store is durable when this returns.
+     *
+     * @param directory must not exist, count as empty, or have an unfinished restore
+     * @throws BackupException if the repository cannot restore the moment, or the directory cannot take it
+     * @throws java.io.InterruptedIOException if the thread is interrupted
+     */
+    public static RestoreResult run(
+            OpenRepository repository,
+            Environment environment,
+            Path directory,
+            RestoreOptions options,
+            ProgressListener progress)
+            throws IOException {
+        try (ReplayedStore replayed =
+                ReplayedStore.open(repository, environment, directory, options.moment(), progress)) {
+            StoreRestore store = replayed.store();
+            int users = countUsers(store.state());
+            deleteRows(store, options.dropUsers());
+            DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), progress);
+            long incarnation = store.state().manifestState().identity().incarnation();
+            store.finish();
+            return new RestoreResult(
+                    replayed.moment(), incarnation, deadlines.deletedKeys(), deadlines.expiringKeys(), users);
+        } catch (IOException e) {
+            throw explained(e, directory);
+        }
+    }
+
+    /** True if a directory has a store, finished or in use. Changes nothing. */
+    public static boolean hasStore(Environment environment, Path directory) throws IOException {
+        return RestoreDirectory.hasStore(environment.files(), directory);
+    }
+
+    private static int countUsers(StateMachine state) throws IOException {
+        byte[] anonymous = UserRow.key(User.ANONYMOUS);
+        int users = 0;
+        try (RangeReader rows = SystemTable.USERS.rows(state)) {
+            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
+                users += Arrays.equals(row.key(), anonymous) ? 0 : 1;
+            }
+        }
+        return users;
+    }
+
+    /** Deletes the old cluster's nodes and addresses, so that the new node never calls them. */
+    private static void deleteRows(StoreRestore store, boolean dropUsers) throws IOException {
+        FrameEncoder frames = new FrameEncoder(0);
+        for (SystemTable table : List.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.USERS)) {
+            if ((table != SystemTable.USERS || dropUsers) && !table.isEmpty(store.state())) {
+                table.deleteBefore(table.end(), frames);
+            }
+        }
+        if (frames.frames() > 0) {
+            store.write(frames);
+        }
+    }
+
+    /** Adds the remedy to the failures that an operator can cure. */
+    static IOException explained(IOException failure, Path directory) {
+        if (IoErrors.isDiskFull(failure)) {
+            return new BackupException(
+                    "The disk of " + directory + " is full. Free some space, and repeat the command.", failure);
+        }
+        return switch (failure) {
+            case FileSystem.LockedException _ ->
+                new BackupException("A server or another restore is using " + directory + ". Stop it first.", failure);
+            case UnusableDirectoryException _ ->
+                new BackupException("Cannot restore: " + failure.getMessage() + ".", failure);
+            case DamagedObjectException _ ->
+                new BackupException(
+                        failure.getMessage() + " 'varve backup verify' shows which moments can still be restored.",
+                        failure);
+            default -> failure;
+        };
+    }
+}

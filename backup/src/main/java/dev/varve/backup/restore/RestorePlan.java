@@ -1,0 +1,282 @@
+package dev.varve.backup.restore;
+
+import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.PieceStream;
+import dev.varve.backup.catalog.StoredPiece;
+import dev.varve.backup.catalog.Timeline;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.OpenRepository;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The backup and the archived entries that make up a moment. Finding them reads names and descriptions, but no file of
+ * a store.
+ *
+ * @param period the period that has the moment
+ * @param backup the newest backup of the period before the moment
+ * @param lastRevision no later write is restored
+ * @param lastTime no later entry is restored; null if the revision alone decides
+ */
+record RestorePlan(
+        Catalog catalog,
+        Period period,
+        Backup backup,
+        long lastRevision,
+        @Nullable Instant lastTime) {
+
+    /** Commands print times in milliseconds. A printed start or end of a period counts as part of it. */
+    private static final Duration ROUNDING = Duration.ofNanos(999_999);
+
+    /**
+     * Finds a moment.
+     *
+     * @param progress is told if the result may differ from what the operator expects
+     * @throws BackupException if the repository cannot restore it
+     */
+    static RestorePlan find(OpenRepository repository, Moment moment, ProgressListener progress) throws IOException {
+        // Listed first, so that the catalog has these pieces even if a running command adds more.
+        List<PieceName> ends = timelineEnds(repository);
+        Catalog catalog = Catalog.read(repository);
+        if (catalog.periods().isEmpty()) {
+            throw catalog.damage().isEmpty()
+                    ? new BackupException(
+                            "The repository " + repository.objects().location() + " has no backup.")
+                    : catalog.damage().getLast();
+        }
+        Period last = catalog.periods().getLast();
+        return switch (moment) {
+            case Moment.Latest _ -> latest(catalog, ends);
+            case Moment.AtTime(Instant time)
+            when time.isAfter(last.to().plus(ROUNDING)) -> {
+                RestorePlan plan = latest(catalog, ends);
+                progress.note("Warning: the repository ends at " + Times.show(last.to()) + ", before "
+                        + Times.show(time) + ". Its last write is restored.");
+                yield plan;
+            }
+            case Moment.AtTime(Instant time) -> atTime(catalog, time);
+            case Moment.AtRevision revision -> atRevision(catalog, revision, progress);
+            case Moment.OfBackup(BackupName name) -> ofBackup(catalog, name);
+        };
+    }
+
+    private static List<PieceName> timelineEnds(OpenRepository repository) throws IOException {
+        List<PieceName> ends = new ArrayList<>();
+        for (Timeline timeline : Timeline.list(repository.objects())) {
+            for (long group : timeline.groups().reversed()) {
+                List<StoredPiece> pieces = timeline.pieces(group);
+                if (!pieces.isEmpty()) {
+                    ends.add(pieces.getLast().name());
+                    break;
+                }
+            }
+        }
+        return ends;
+    }
+
+    /** Refuses if damage hides later writes. Otherwise the restore would silently go back further than asked. */
+    private static RestorePlan latest(Catalog catalog, List<PieceName> ends) throws BackupException {
+        Period period = catalog.periods().getLast();
+        String remedy = " The latest moment that can be restored is " + end(period) + ".";
+        for (DamagedObjectException damage : catalog.damage()) {
+            BackupName name = BackupName.parse(damage.object().replaceFirst(".*/", ""));
+            if (name != null && name.time().isAfter(period.to()) && !covers(period, name)) {
+                throw new BackupException(damage.getMessage() + remedy, damage);
+            }
+        }
+        for (PieceName end : ends) {
+            boolean covered =
+                    end.timeline().incarnation() == period.incarnation() && end.lastIndex() <= period.lastIndex();
+            if (end.until().isAfter(period.to()) && !covered) {
+                throw new BackupException("The repository has writes up to " + Times.show(end.until())
+                        + ", but an object before them is missing or damaged. 'varve backup verify' shows more."
+                        + remedy);
+            }
+        }
+        return new RestorePlan(catalog, period, period.backups().getLast(), period.lastRevision(), Instant.MAX);
+    }
+
+    private static boolean covers(Period period, BackupName name) {
+        return name.incarnation() == period.incarnation() && name.revision() == period.lastRevision();
+    }
+
+    private static RestorePlan atTime(Catalog catalog, Instant time) throws IOException {
+        List<Period> periods = catalog.periods().stream()
+                .filter(period -> !time.isBefore(period.from().minus(ROUNDING))
+                        && !time.isAfter(period.to().plus(ROUNDING)))
+                .toList();
+        if (periods.isEmpty()) {
+            throw notCovered(
+                    "The time " + Times.show(time),
+                    catalog.periods().stream()
+                            .filter(period -> period.to().isBefore(time))
+                            .max(Comparator.comparing(Period::to)),
+                    catalog.periods().stream()
+                            .filter(period -> period.from().isAfter(time))
+                            .min(Comparator.comparing(Period::from)));
+        }
+        if (periods.size() > 1) {
+            throw new BackupException("Several timelines cover " + Times.show(time) + ": "
+                    + periods.stream().map(RestorePlan::revisions).collect(Collectors.joining(", and "))
+                    + ". Give a revision with --to; 'varve backup log' shows them.");
+        }
+        Period period = periods.getFirst();
+        Backup backup = period.backups().getFirst();
+        for (Backup later : period.backups().reversed()) {
+            if (!later.time().isAfter(time) && endsBefore(catalog, period, later, time)) {
+                backup = later;
+                break;
+            }
+        }
+        return new RestorePlan(catalog, period, backup, period.lastRevision(), time);
+    }
+
+    /** A backup has the time of its node, whose clock may be behind the leader's. So this checks by the archive. */
+    private static boolean endsBefore(Catalog catalog, Period period, Backup backup, Instant time) throws IOException {
+        if (period.groups().isEmpty()) {
+            return true;
+        }
+        long index = Math.min(backup.checkpoint().index(), period.lastIndex() - 1);
+        StoredPiece next = catalog.pieces(period, index).next();
+        return next == null
+                || next.name().until().isBefore(time)
+                || backup.checkpoint().timeMicros()
+                                + catalog.repository().piece(next.name()).offsetMicros()
+                        <= Times.micros(time);
+    }
+
+    private static RestorePlan atRevision(Catalog catalog, Moment.AtRevision moment, ProgressListener progress)
+            throws BackupException {
+        long revision = moment.revision();
+        String text = BackupName.revisionText(moment.incarnation(), revision);
+        List<Period> same = catalog.periods().stream()
+                .filter(period -> period.incarnation() == moment.incarnation())
+                .toList();
+        if (same.isEmpty()) {
+            throw new BackupException("The repository has no backup of the incarnation "
+                    + BackupName.incarnationText(moment.incarnation()) + ". Its latest moment is "
+                    + end(catalog.periods().getLast()) + ".");
+        }
+        List<Period> periods = same.stream()
+                .filter(period -> period.firstRevision() <= revision && revision <= period.lastRevision())
+                .toList();
+        if (periods.isEmpty()) {
+            throw notCovered(
+                    "The state after revision " + text,
+                    same.stream()
+                            .filter(period -> period.lastRevision() < revision)
+                            .max(Comparator.comparingLong(Period::lastRevision)),
+                    same.stream()
+                            .filter(period -> period.firstRevision() > revision)
+                            .min(Comparator.comparingLong(Period::firstRevision)));
+        }
+        Period period = periods.getLast();
+        if (periods.size() > 1) {
+            progress.note("Warning: several timelines have the revision " + text + ". The one that ends at "
+                    + Times.show(period.to()) + " is restored. To choose another one, give a time with --to.");
+        }
+        Backup backup = period.backups().stream()
+                .filter(each -> each.revision() <= revision)
+                .toList()
+                .getLast();
+        return new RestorePlan(catalog, period, backup, revision, null);
+    }
+
+    private static RestorePlan ofBackup(Catalog catalog, BackupName name) throws BackupException {
+        for (Period period : catalog.periods()) {
+            for (Backup backup : period.backups()) {
+                if (backup.name().equals(name)) {
+                    return new RestorePlan(catalog, period, backup, backup.revision(), null);
+                }
+            }
+        }
+        for (DamagedObjectException damage : catalog.damage()) {
+            if (damage.object().equals(name.object())) {
+                throw damage;
+            }
+        }
+        throw new BackupException("The repository has no backup " + name + ". 'varve backup list' shows its backups.");
+    }
+
+    private static BackupException notCovered(String moment, Optional<Period> before, Optional<Period> after) {
+        String where = before.isEmpty()
+                ? " is before the first backup."
+                : after.isEmpty() ? " is after the end of the repository." : " is in a gap of the repository.";
+        List<String> nearest = Stream.concat(
+                        before.stream().map(RestorePlan::end), after.stream().map(RestorePlan::start))
+                .toList();
+        return new BackupException(moment + where
+                + (nearest.size() == 1 ? " The nearest possible moment is " : " The nearest possible moments are ")
+                + String.join(" and ", nearest) + ".");
+    }
+
+    private static String start(Period period) {
+        return option(period, period.firstRevision(), period.from());
+    }
+
+    private static String end(Period period) {
+        return option(period, period.lastRevision(), period.to());
+    }
+
+    private static String option(Period period, long revision, Instant time) {
+        return "--to " + BackupName.revisionText(period.incarnation(), revision) + " (" + Times.show(time) + ")";
+    }
+
+    private static String revisions(Period period) {
+        return BackupName.revisionText(period.incarnation(), period.firstRevision()) + " to "
+                + BackupName.revisionText(period.incarnation(), period.lastRevision());
+    }
+
+    /**
+     * The pieces that a restore reads.
+     *
+     * @param lastIndex the last entry in them; that of the backup if there are none
+     * @param sizeBytes their stored size
+     */
+    record Pieces(long lastIndex, long sizeBytes) {}
+
+    /**
+     * Lists the pieces between the backup and the moment.
+     *
+     * @throws DamagedObjectException if one is missing, or known to be damaged
+     */
+    Pieces pieces() throws IOException {
+        long index = backup.checkpoint().index();
+        long sizeBytes = 0;
+        PieceStream pieces = catalog.pieces(period, index);
+        boolean complete = lastTime == null && backup.revision() >= lastRevision;
+        while (!complete) {
+            StoredPiece piece = pieces.next();
+            if (piece == null) {
+                break;
+            }
+            PieceName name = piece.name();
+            for (DamagedObjectException damage : catalog.damage()) {
+                if (damage.object().equals(name.object())) {
+                    throw damage;
+                }
+            }
+            index = name.lastIndex();
+            sizeBytes += piece.sizeBytes();
+            complete = lastTime == null
+                    ? name.lastRevision() >= lastRevision
+                    : name.until().isAfter(lastTime);
+        }
+        return new Pieces(index, sizeBytes);
+    }
+}

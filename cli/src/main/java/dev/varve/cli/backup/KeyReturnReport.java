@@ -1,0 +1,134 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.restore.RestoredMoment;
+import dev.varve.cli.Console;
+import dev.varve.cli.OutputFormat;
+import dev.varve.cli.backup.KeyReturn.Outcome;
+import dev.varve.client.EntryJson;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.HexFormat;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
+
+/** Counts and prints what {@link KeyReturn} finds. Keys are printed as they come, so their number has no limit. */
+final class KeyReturnReport implements KeyReturn.Listener {
+
+    /** The outcomes that are printed even if no key has them. */
+    private static final Set<Outcome> ALWAYS = Set.of(Outcome.MISSING, Outcome.DIFFERENT, Outcome.NEW, Outcome.EXPIRED);
+
+    private final Console console;
+    private final KeyReturn.Rules rules;
+    private final boolean list;
+    private final Map<Outcome, Long> counts = new EnumMap<>(Outcome.class);
+
+    /** Null unless the output is JSON. */
+    private final @Nullable JsonGenerator json;
+
+    KeyReturnReport(Console console, OutputFormat format, KeyReturn.Rules rules, boolean list) {
+        this.console = console;
+        this.rules = rules;
+        this.list = list;
+        this.json = format == OutputFormat.JSON
+                ? EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), console.out())
+                : null;
+        if (json != null) {
+            json.writeStartObject();
+            if (list) {
+                json.writeArrayPropertyStart("keys");
+            }
+        }
+    }
+
+    @Override
+    public void found(byte[] key, Outcome outcome) throws IOException {
+        counts.merge(outcome, 1L, Long::sum);
+        if (!list || outcome == Outcome.SAME) {
+            return;
+        }
+        if (json == null) {
+            console.println(String.format("%-10s %s", name(outcome), show(key)));
+            return;
+        }
+        json.writeStartObject();
+        EntryJson.writeKey(json, key);
+        json.writeStringProperty("state", name(outcome));
+        json.writeEndObject();
+    }
+
+    private static String show(byte[] key) {
+        String text = EntryJson.utf8(key);
+        return text == null || text.codePoints().anyMatch(Character::isISOControl)
+                ? "0x" + HexFormat.of().formatHex(key)
+                : text;
+    }
+
+    private static String name(Outcome outcome) {
+        return outcome.name().toLowerCase(Locale.ROOT);
+    }
+
+    long count(Outcome outcome) {
+        return counts.getOrDefault(outcome, 0L);
+    }
+
+    private long writes() {
+        return count(Outcome.MISSING) + (rules.overwrite() ? count(Outcome.DIFFERENT) : 0);
+    }
+
+    /** Prints the counts. */
+    void finish(RestoredMoment moment, Instant now) throws IOException {
+        if (json != null) {
+            if (list) {
+                json.writeEndArray();
+            }
+            RestoreReport.write(json, moment);
+            for (Outcome outcome : Outcome.values()) {
+                json.writeNumberProperty(name(outcome), count(outcome));
+            }
+            json.writeNumberProperty("written", rules.write() ? writes() : 0);
+            json.writeEndObject();
+            json.flush();
+            console.println("");
+            return;
+        }
+        console.println(String.format("%-10s %s", "as of", RestoreReport.describe(moment, now)));
+        int width = counts.values().stream()
+                .mapToInt(count -> number(count).length())
+                .max()
+                .orElse(1);
+        for (Outcome outcome : Outcome.values()) {
+            if (ALWAYS.contains(outcome) || count(outcome) > 0) {
+                console.println(String.format(
+                        "%-10s %" + width + "s  %s", name(outcome), number(count(outcome)), fate(outcome)));
+            }
+        }
+        if (writes() == 0) {
+            console.println("Nothing was written: no key has to be put back.");
+        } else if (rules.write()) {
+            console.println(number(writes()) + (writes() == 1 ? " key was written." : " keys were written."));
+        } else {
+            console.println("Nothing was written. Repeat with --yes.");
+        }
+    }
+
+    private static String number(long count) {
+        return String.format(Locale.ROOT, "%,d", count);
+    }
+
+    private String fate(Outcome outcome) {
+        String tense = rules.write() ? "were" : "would be";
+        return switch (outcome) {
+            case MISSING -> tense + " put back";
+            case DIFFERENT -> rules.overwrite() ? tense + " replaced" : "stay; --overwrite replaces them";
+            case SAME, NEW -> "stay";
+            case EXPIRED -> "are left out; see --deadlines";
+            case CHANGED -> "stay: clients wrote them meanwhile";
+            case REFUSED -> "exceed the limits of the cluster";
+        };
+    }
+}

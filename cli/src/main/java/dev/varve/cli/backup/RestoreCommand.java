@@ -1,0 +1,263 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.progress.ProgressListener.Unit;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.restore.DeadlinePolicy;
+import dev.varve.backup.restore.LaterUsers;
+import dev.varve.backup.restore.Moment;
+import dev.varve.backup.restore.Restore;
+import dev.varve.backup.restore.RestoreOptions;
+import dev.varve.backup.restore.RestoreResult;
+import dev.varve.backup.restore.RestoredKeys;
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Console;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.KeyOptions;
+import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Usage;
+import dev.varve.client.ClientOptions;
+import dev.varve.client.VarveClient;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.IModelTransformer;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** {@code varve restore}: makes a new store from a repository, or puts keys back into a running cluster. */
+@Command(
+        name = "restore",
+        description = {
+            "Makes a new store from a backup, or puts lost keys back into a running server or cluster.",
+            "It only reads the repository, and never replaces a store. Repeat an interrupted command to continue it."
+        },
+        customSynopsis = {
+            "varve restore [OPTIONS] REPOSITORY --data=DIR",
+            "       varve restore [OPTIONS] REPOSITORY --prefix=KEY --into=URL"
+        },
+        footer = {
+            "",
+            "Examples:",
+            "  varve restore /mnt/backup --data /var/lib/varve --to 2026-12-23T10:00:00Z",
+            "  varve restore /mnt/backup --prefix orders/ --into http://127.0.0.1:8080"
+        },
+        modelTransformer = RestoreCommand.WithoutUrl.class)
+public final class RestoreCommand implements Callable<Integer> {
+
+    private static final List<String> OF_DATA = List.of("--if-empty", "--drop-users");
+    private static final List<String> OF_INTO =
+            List.of("--prefix", "--all", "--overwrite", "--list", "--yes", "--work-dir");
+
+    private final Console console;
+
+    @Spec
+    private CommandSpec spec = CommandSpec.create();
+
+    @Mixin
+    private RepositoryOptions repository = new RepositoryOptions();
+
+    @Option(
+            names = "--to",
+            paramLabel = "MOMENT",
+            converter = Moments.class,
+            description = "What to restore: latest, a time with its zone, a revision such as 677b0bfd6bec8399-812,"
+                    + " before:REVISION, or the name of a backup. Default: latest.")
+    private Moment moment = Moment.LATEST;
+
+    @Option(
+            names = "--deadlines",
+            paramLabel = "RULE",
+            description = "For keys with a deadline: keep leaves out those whose time has passed, extend gives each"
+                    + " the time that it had left, and drop leaves out all. Default: keep.")
+    private DeadlinePolicy deadlines = DeadlinePolicy.KEEP;
+
+    @Option(names = "--data", paramLabel = "DIR", description = "The directory of the new store. It must be empty.")
+    private @Nullable Path data;
+
+    @Option(names = "--if-empty", description = "With --data: change nothing and exit with 0 if DIR has a store.")
+    private boolean ifEmpty;
+
+    @Option(names = "--drop-users", description = "With --data: delete all users, so that the store is like a new one.")
+    private boolean dropUsers;
+
+    @Option(
+            names = "--into",
+            paramLabel = "URL",
+            description = "Put keys back into this server or cluster. Separate several URLs by commas.")
+    private @Nullable String into;
+
+    @Option(names = "--prefix", paramLabel = "KEY", description = "With --into: the keys that begin with this.")
+    private @Nullable String prefix;
+
+    @Option(names = "--all", description = "With --into: all keys.")
+    private boolean all;
+
+    @Option(names = "--overwrite", description = "With --into: also replace keys that have another value now.")
+    private boolean overwrite;
+
+    @Option(names = "--list", description = "With --into: print the keys that differ.")
+    private boolean list;
+
+    @Option(names = "--yes", description = "With --into: write the keys. Without it, the command only compares.")
+    private boolean yes;
+
+    @Option(
+            names = "--work-dir",
+            paramLabel = "DIR",
+            description = "With --into: where to keep a copy of the whole store while the command runs. Default:"
+                    + " the environment variable TMPDIR, or /tmp.")
+    private @Nullable Path workDirectory;
+
+    @Mixin
+    private KeyOptions keys = new KeyOptions();
+
+    @Mixin
+    private ConnectionOptions connection = new ConnectionOptions();
+
+    @Mixin
+    private OutputOptions output = new OutputOptions();
+
+    public RestoreCommand(Console console) {
+        this.console = console;
+    }
+
+    /** Removes {@code --url}: the cluster that gets the keys is never taken from a default. */
+    static final class WithoutUrl implements IModelTransformer {
+        @Override
+        public CommandSpec transform(CommandSpec command) {
+            OptionSpec url = command.findOption("--url");
+            return url == null ? command : command.remove(url);
+        }
+    }
+
+    static final class Moments implements ITypeConverter<Moment> {
+        @Override
+        public Moment convert(String text) {
+            try {
+                return Moment.parse(text);
+            } catch (IllegalArgumentException e) {
+                throw new TypeConversionException(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Environment environment = Environment.system();
+        RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
+        if (data != null && into == null) {
+            refuse(OF_INTO, "--into");
+            return restoreStore(environment, data, options);
+        }
+        if (into != null && data == null) {
+            refuse(OF_DATA, "--data");
+            return putBack(environment, into, options);
+        }
+        throw new Usage("Give either --data DIR for a new store, or --prefix KEY --into URL to put keys back.");
+    }
+
+    private void refuse(List<String> options, String needed) {
+        for (String option : options) {
+            if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                throw new Usage(option + " works only with " + needed + ".");
+            }
+        }
+    }
+
+    private int restoreStore(Environment environment, Path directory, RestoreOptions options) throws IOException {
+        if (directory.toString().isEmpty()) {
+            throw new Usage("--data is empty. Name the directory of the new store.");
+        }
+        RestoreReport report = new RestoreReport(console, output.format());
+        if (ifEmpty && Restore.hasStore(environment, directory)) {
+            report.skipped(directory);
+            return ExitCode.OK;
+        }
+        try (Repository objects = repository.repository(console, environment)) {
+            OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
+            RestoreResult result;
+            try (var _ = new Interruptible(console, "The restore is not finished. Repeat the command to continue it.");
+                    TaskProgress progress = new TaskProgress(console)) {
+                result = Restore.run(open, environment, directory.toAbsolutePath(), options, progress);
+            }
+            LaterUsers later = dropUsers ? new LaterUsers(List.of(), true) : laterUsers(open, result);
+            report.restored(result, options, later, environment.wallClock().instant());
+        }
+        return ExitCode.OK;
+    }
+
+    /** The store is finished by now, so a failure here is only a warning. */
+    private LaterUsers laterUsers(OpenRepository open, RestoreResult result) {
+        String finished = "The store is restored, and can be started. Its incarnation is "
+                + BackupName.incarnationText(result.incarnation()) + ".";
+        try (var _ = new Interruptible(console, finished);
+                TaskProgress progress = new TaskProgress(console)) {
+            return LaterUsers.find(open, result.moment(), progress);
+        } catch (IOException e) {
+            console.say("Warning: later changes of users are unknown. " + ErrorMessage.of(e));
+            return new LaterUsers(List.of(), false);
+        }
+    }
+
+    private int putBack(Environment environment, String urls, RestoreOptions options) throws IOException {
+        if (all == (prefix != null) || "".equals(prefix)) {
+            throw new Usage("--into needs either --prefix with at least one byte, or --all.");
+        }
+        byte[] bytes = prefix == null ? new byte[0] : keys.decode(prefix);
+        try (Repository objects = repository.repository(console, environment);
+                VarveClient client = connect(urls)) {
+            OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
+            KeyReturn.Rules rules = new KeyReturn.Rules(bytes, overwrite, yes);
+            KeyReturn.checkAccess(client, rules);
+            String left = yes ? "Some keys may be back. Repeat the command for the others." : "Nothing was written.";
+            try (var _ = new Interruptible(console, left);
+                    WorkDirectory work = WorkDirectory.create(workParent());
+                    RestoredKeys restored = restoreKeys(open, environment, work.path(), options, bytes)) {
+                KeyReturnReport report = new KeyReturnReport(console, output.format(), rules, list);
+                // A bar would be drawn between the listed keys.
+                try (TaskProgress progress =
+                        list && console.outTerminal() ? TaskProgress.withoutBar(console) : new TaskProgress(console)) {
+                    progress.begin(yes ? "Putting keys back" : "Comparing", restored.count(), Unit.ITEMS);
+                    new KeyReturn(client, rules, restored, report, progress).run();
+                }
+                report.finish(restored.moment(), environment.wallClock().instant());
+                return report.count(KeyReturn.Outcome.REFUSED) == 0 ? ExitCode.OK : ExitCode.FAILED;
+            }
+        }
+    }
+
+    private RestoredKeys restoreKeys(
+            OpenRepository open, Environment environment, Path directory, RestoreOptions options, byte[] bytes)
+            throws IOException {
+        try (TaskProgress progress = new TaskProgress(console)) {
+            return RestoredKeys.open(open, environment, directory, options, bytes, progress);
+        }
+    }
+
+    private VarveClient connect(String urls) {
+        try {
+            return connection.connect(urls, ClientOptions.defaults());
+        } catch (Usage e) {
+            throw new Usage(String.valueOf(e.getMessage()).replaceFirst("^--url", "--into"));
+        }
+    }
+
+    private Path workParent() {
+        String named = console.environment().getOrDefault("TMPDIR", "");
+        return workDirectory != null
+                ? workDirectory
+                : Path.of(named.isEmpty() ? System.getProperty("java.io.tmpdir") : named);
+    }
+}

@@ -1,0 +1,143 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.restore.DeadlinePolicy;
+import dev.varve.backup.restore.LaterUsers;
+import dev.varve.backup.restore.RestoreOptions;
+import dev.varve.backup.restore.RestoreResult;
+import dev.varve.backup.restore.RestoredMoment;
+import dev.varve.cli.Console;
+import dev.varve.cli.OutputFormat;
+import dev.varve.client.EntryJson;
+import java.io.IOException;
+import java.io.StringWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
+
+/** Prints what a restore into a directory has done. */
+final class RestoreReport {
+
+    private final Console console;
+    private final boolean json;
+
+    RestoreReport(Console console, OutputFormat format) {
+        this.console = console;
+        this.json = format == OutputFormat.JSON;
+    }
+
+    void skipped(Path directory) throws IOException {
+        console.println(json ? "{\"restored\":false}" : directory + " has a store. Nothing was changed.");
+    }
+
+    void restored(RestoreResult result, RestoreOptions options, LaterUsers later, Instant now) throws IOException {
+        String incarnation = BackupName.incarnationText(result.incarnation());
+        if (json) {
+            printJson(result, options, later, incarnation);
+            return;
+        }
+        print("restored", List.of(describe(result.moment(), now)));
+        print("deadlines", deadlines(result, options.deadlines()));
+        print("users", options.dropUsers() ? droppedUsers(result.users()) : users(result.users(), later));
+        print("next", List.of("give 'varve backup' the option --accept " + incarnation));
+    }
+
+    private void printJson(RestoreResult result, RestoreOptions options, LaterUsers later, String incarnation)
+            throws IOException {
+        StringWriter text = new StringWriter();
+        try (JsonGenerator out = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), text)) {
+            out.writeStartObject();
+            out.writeBooleanProperty("restored", true);
+            write(out, result.moment());
+            out.writeStringProperty("incarnation", incarnation);
+            out.writeObjectPropertyStart("deadlines");
+            out.writeNumberProperty("deleted", result.deletedKeys());
+            out.writeNumberProperty("kept", result.expiringKeys());
+            out.writeEndObject();
+            out.writeObjectPropertyStart("users");
+            out.writeNumberProperty("kept", options.dropUsers() ? 0 : result.users());
+            out.writeNumberProperty("deleted", options.dropUsers() ? result.users() : 0);
+            out.writeArrayPropertyStart("changedSince");
+            later.names().forEach(out::writeString);
+            out.writeEndArray();
+            out.writeBooleanProperty("changesComplete", later.complete());
+            out.writeEndObject();
+            out.writeEndObject();
+        }
+        console.println(text.toString());
+    }
+
+    static void write(JsonGenerator out, RestoredMoment moment) {
+        out.writeStringProperty("time", Times.show(moment.time()));
+        out.writeStringProperty("revision", moment.revisionText());
+        out.writeStringProperty("backup", moment.backup().toString());
+    }
+
+    static String describe(RestoredMoment moment, Instant now) {
+        Duration age = Duration.between(moment.time(), now);
+        String ago = age.toDays() >= 2
+                ? counted(age.toDays(), "day")
+                : age.toHours() >= 2
+                        ? counted(age.toHours(), "hour")
+                        : age.toMinutes() >= 2
+                                ? counted(age.toMinutes(), "minute")
+                                : counted(Math.max(0, age.toSeconds()), "second");
+        return Times.show(moment.time()) + ", revision " + moment.revision() + ", " + ago + " ago";
+    }
+
+    private static String counted(long count, String noun) {
+        return String.format(Locale.ROOT, "%,d %s%s", count, noun, count == 1 ? "" : "s");
+    }
+
+    private static List<String> deadlines(RestoreResult result, DeadlinePolicy policy) {
+        long deleted = result.deletedKeys();
+        long kept = result.expiringKeys();
+        if (deleted + kept == 0) {
+            return List.of("no key had a deadline");
+        }
+        String gone = counted(deleted, "key") + (deleted == 1 ? " was deleted" : " were deleted");
+        String stay = counted(kept, "key") + (kept == 1 ? " stays" : " stay");
+        String passed = deleted == 1
+                ? ": its time has passed. --deadlines extend restores it"
+                : ": their time has passed. --deadlines extend restores them";
+        String revoked = kept == 1
+                ? ", even if it was deleted since. --deadlines drop deletes it"
+                : ", even if they were deleted since. --deadlines drop deletes them";
+        return switch (policy) {
+            case KEEP -> List.of(gone + (deleted == 0 ? "" : passed), stay + (kept == 0 ? "" : revoked));
+            case EXTEND -> List.of(stay + " for the time that was left then" + revoked);
+            case DROP -> List.of(gone + ": all that had a deadline");
+        };
+    }
+
+    private static List<String> droppedUsers(int users) {
+        return List.of(counted(users, "user") + " deleted. Requests need no secret, unless the server gets"
+                + " --first-admin-file");
+    }
+
+    private static List<String> users(int users, LaterUsers later) {
+        List<String> lines = new ArrayList<>();
+        String then = users == 0 ? "none, as then" : users == 1 ? "1, as it was then" : users + ", as they were then";
+        lines.add(then
+                + (later.names().isEmpty() ? "" : ". Changed since, check again: " + String.join(", ", later.names())));
+        if (!later.complete()) {
+            lines.add("the archive lacks some later writes, so check all users");
+        }
+        if (users > 0) {
+            lines.add("secrets that were removed since then work again");
+        }
+        return lines;
+    }
+
+    private void print(String subject, List<String> lines) throws IOException {
+        for (int i = 0; i < lines.size(); i++) {
+            console.println(String.format("%-10s %s", i == 0 ? subject : "", lines.get(i)));
+        }
+    }
+}

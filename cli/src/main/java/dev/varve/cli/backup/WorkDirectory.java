@@ -1,0 +1,28 @@
+package dev.varve.cli.backup;
+
+import dev.varve.cli.Usage;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+
+/** A new directory that only its owner can read. Closing it removes it with its contents. */
+record WorkDirectory(Path path) implements Closeable {
+
+    static WorkDirectory create(Path parent) throws IOException {
+        if (!Files.isDirectory(parent)) {
+            throw new Usage(parent + " is not a directory. Name one with --work-dir.");
+        }
+        return new WorkDirectory(Files.createTempDirectory(parent.toAbsolutePath(), "varve-restore-"));
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (Stream<Path> paths = Files.walk(path)) {
+            for (Path each : paths.toList().reversed()) {
+                Files.delete(each);
+            }
+        }
+    }
+}
