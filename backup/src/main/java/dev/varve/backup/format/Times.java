@@ -39,11 +39,6 @@ public final class Times {
         return SHOWN.format(time);
     }
 
-    /** Like {@link #show}, but rounded up. A restore to the shown time then includes what happened at this time. */
-    public static String showRoundedUp(Instant time) {
-        return show(time.plusNanos(999_999));
-    }
-
     public static Instant earlier(Instant one, Instant other) {
         return one.isBefore(other) ? one : other;
     }

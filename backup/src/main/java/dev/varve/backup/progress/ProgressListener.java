@@ -23,6 +23,9 @@ public interface ProgressListener {
     /** Adds to the finished work of the current task. */
     default void advance(long amount) {}
 
+    /** Ends the current task, if no other one follows at once. */
+    default void end() {}
+
     /** Reports an event that the operator should know, as a sentence. */
     default void note(String message) {}
 }

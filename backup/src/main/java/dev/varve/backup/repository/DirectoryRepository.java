@@ -8,6 +8,7 @@ import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.StoreFile;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -60,6 +61,19 @@ public final class DirectoryRepository implements Repository {
 
     @Override
     public void put(String name, Contents contents) throws IOException {
+        try {
+            write(name, contents);
+        } catch (IOException e) {
+            throw IoErrors.isDiskFull(e)
+                    ? new IOException(
+                            "The disk of the repository " + root
+                                    + " is full. Free some space, or prune the repository.",
+                            e)
+                    : e;
+        }
+    }
+
+    private void write(String name, Contents contents) throws IOException {
         Path folder = folderOf(name);
         Path temporary = folder.resolve("." + HexFormat.of().toHexDigits(random.nextLong()) + ".tmp");
         StoreFile file = create(name, folder, temporary);

@@ -113,6 +113,7 @@ public final class BackupCreation {
                     }
                     context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
+                    context.progress().end();
                     context.release("the hold on " + address, hold);
                 }
             }
@@ -140,7 +141,7 @@ public final class BackupCreation {
             context.progress().begin("Copying", bytes, ProgressListener.Unit.BYTES);
             for (BackupFile file : missing) {
                 downloads.fetch(hold, file, backup.address(), lock);
-                repository.write(file.object(), downloads::writeTo);
+                repository.write(file.object(), out -> downloads.writeTo(file, out));
                 copiedFiles++;
                 copiedBytes += file.sizeBytes();
             }

@@ -102,9 +102,7 @@ public final class BackupRun {
     public void run() throws IOException {
         List<Loop> loops = new ArrayList<>();
         try {
-            // The first step comes before any backup, so that it can find a gap or a refusal.
-            backingUp.attempt(this::open, () -> true);
-            archive();
+            archive(); // Before any backup, so that it can find a gap or a refusal.
             loops.add(new Loop("varve-backup-log", this::archive));
             loops.add(new Loop("varve-backup-status", this::report));
             loops.forEach(Loop::start);
@@ -137,6 +135,9 @@ public final class BackupRun {
 
     /** Archives one answer of the leader, and returns the time until the next one. */
     public Duration archive() throws IOException {
+        if (opened == null) {
+            archiving.attempt(this::open, () -> !isAccepted());
+        }
         Opened open = opened;
         AtomicBoolean more = new AtomicBoolean();
         if (open != null && open.archiver().position() != null) {

@@ -9,6 +9,7 @@ import dev.varve.backup.source.HoldEndedException;
 import dev.varve.backup.source.UnavailableException;
 import dev.varve.storage.files.ShippedState;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
@@ -17,6 +18,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -31,13 +33,13 @@ final class Downloads implements AutoCloseable {
 
     private static final String PREFIX = "varve-backup-";
     private static final Pattern DIRECTORY = Pattern.compile(PREFIX + "[0-9a-f]{16}");
-    private static final String FILE = "download";
+
     private static final Duration ABANDONED = Duration.ofDays(1);
 
     private final TaskContext context;
     private final FileSystem files;
     private final Path directory;
-    private final Path path;
+
     private final byte[] buffer = new byte[256 << 10];
 
     /** The bytes of the current file that have arrived. */
@@ -48,7 +50,7 @@ final class Downloads implements AutoCloseable {
         this.context = context;
         this.files = context.environment().files();
         this.directory = parent.resolve(PREFIX + context.randomId());
-        this.path = directory.resolve(FILE);
+
         try {
             files.createPrivateDirectory(directory);
             removeAbandoned(parent);
@@ -66,17 +68,33 @@ final class Downloads implements AutoCloseable {
 
     /** Removes what killed commands have left. */
     private void removeAbandoned(Path parent) throws IOException {
-        long before = files.modifiedMicros(directory) - TimeUnit.MICROSECONDS.convert(ABANDONED);
+        long before = context.environment().wallMicros() - TimeUnit.MICROSECONDS.convert(ABANDONED);
         for (String name : files.list(parent)) {
-            Path file = parent.resolve(name).resolve(FILE);
+            Path other = parent.resolve(name);
             try {
-                if (DIRECTORY.matcher(name).matches() && files.exists(file) && files.modifiedMicros(file) < before) {
-                    remove(parent.resolve(name));
+                if (DIRECTORY.matcher(name).matches() && modifiedMicros(other) < before) {
+                    clear(other);
+                    files.delete(other);
                 }
             } catch (IOException e) {
                 // It belongs to another user, or another command removes it.
             }
         }
+    }
+
+    private long modifiedMicros(Path other) throws IOException {
+        List<String> names = files.list(other);
+        return files.modifiedMicros(names.isEmpty() ? other : other.resolve(names.getFirst()));
+    }
+
+    private void clear(Path own) throws IOException {
+        for (FileName name : FileName.parseAll(files.list(own))) {
+            files.delete(own.resolve(name.toString()));
+        }
+    }
+
+    private Path path(BackupFile file) {
+        return directory.resolve(file.name().toString());
     }
 
     /**
@@ -86,7 +104,7 @@ final class Downloads implements AutoCloseable {
      * @throws UnavailableException if the node has sent nothing for a minute
      */
     void fetch(Hold hold, BackupFile file, String address, RepositoryLock lock) throws IOException {
-        try (StoreFile target = create()) {
+        try (StoreFile target = create(file)) {
             offset = 0;
             Duration lastByte = context.elapsed();
             while (offset < file.sizeBytes()) {
@@ -105,7 +123,7 @@ final class Downloads implements AutoCloseable {
             }
         }
         try {
-            ShippedState.verify(files, path, hold.state(), file.name());
+            ShippedState.verify(files, directory, hold.state(), file.name());
         } catch (CorruptionException e) {
             throw damaged(hold, file, address, e);
         }
@@ -120,12 +138,10 @@ final class Downloads implements AutoCloseable {
                 cause);
     }
 
-    private StoreFile create() throws IOException {
+    private StoreFile create(BackupFile file) throws IOException {
         try {
-            if (files.exists(path)) {
-                files.delete(path);
-            }
-            return files.create(path);
+            clear(directory);
+            return files.create(path(file));
         } catch (IOException e) {
             throw unusable(e);
         }
@@ -161,8 +177,8 @@ final class Downloads implements AutoCloseable {
     }
 
     /** Writes the file that was fetched last. */
-    void writeTo(OutputStream out) throws IOException {
-        try (InputStream in = FileStreams.input(files.openForRead(path))) {
+    void writeTo(BackupFile file, OutputStream out) throws IOException {
+        try (InputStream in = FileStreams.input(files.openForRead(path(file)))) {
             for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
                 Pause.checkInterrupt();
                 out.write(buffer, 0, read);
@@ -170,17 +186,11 @@ final class Downloads implements AutoCloseable {
         }
     }
 
-    private void remove(Path own) throws IOException {
-        if (files.exists(own.resolve(FILE))) {
-            files.delete(own.resolve(FILE));
-        }
-        files.delete(own);
-    }
-
     @Override
     public void close() {
         try {
-            remove(directory);
+            clear(directory);
+            files.delete(directory);
         } catch (IOException e) {
             context.progress().note("Cannot remove " + directory + ": " + TaskContext.sentence(e));
         }

@@ -88,6 +88,8 @@ public final class Prune {
             Result result = new Prune(repository, context, lock).prune(now.minus(keep));
             repository.objects().removeLeftovers(lock.acquired().minus(ABANDONED));
             return result;
+        } finally {
+            context.progress().end();
         }
     }
 
