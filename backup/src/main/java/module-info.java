@@ -8,6 +8,7 @@ module dev.varve.backup {
     requires tools.jackson.core;
     requires static transitive org.jspecify;
 
+    exports dev.varve.backup;
     exports dev.varve.backup.catalog to
             dev.varve.cli;
     exports dev.varve.backup.encryption to

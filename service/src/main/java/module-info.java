@@ -10,5 +10,6 @@ module dev.varve.service {
 
     exports dev.varve.service;
     exports dev.varve.service.admin;
+    exports dev.varve.service.backup;
     exports dev.varve.service.watch;
 }

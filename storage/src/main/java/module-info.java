@@ -36,6 +36,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.compaction to
             dev.varve.testkit;
@@ -51,12 +52,14 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.replication,
+            dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.files to
             dev.varve.backup,
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.versions to
             dev.varve.backup,
@@ -72,5 +75,6 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.service,
             dev.varve.testkit;
 }

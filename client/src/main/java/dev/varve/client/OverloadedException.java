@@ -28,4 +28,9 @@ public final class OverloadedException extends VarveException {
     public Duration retryAfter() {
         return retryAfter;
     }
+
+    /** Returns the stable name of the server's error, such as {@code no-leader}; empty if the server sent none. */
+    public String code() {
+        return code;
+    }
 }

@@ -309,8 +309,17 @@ public final class VarveClient implements AutoCloseable {
      * @param path the path and query
      */
     public LineReader lines(String path) {
-        return new LineReader(
-                transport.send(Call.get(path), BodyHandlers.ofInputStream()).body());
+        return new LineReader(download(path));
+    }
+
+    /**
+     * Reads the body of a {@code GET} as it arrives, such as a file of a backup. The stream fails if the response ends
+     * early, or pauses for longer than the request timeout. Close it, or its connection stays busy.
+     *
+     * @param path the path and query
+     */
+    public InputStream download(String path) {
+        return transport.send(Call.get(path), BodyHandlers.ofInputStream()).body();
     }
 
     /**

@@ -41,6 +41,8 @@ public enum ErrorCode {
     DELETE_OF_MISSING_KEY(500, "key-not-found", "There is no such key"),
     /** The user or the secret does not exist. */
     USER_NOT_FOUND(404, "user-not-found", "There is no such user"),
+    /** A hold has no file of this name. */
+    FILE_NOT_HELD(404, "file-not-held", "The hold has no such file"),
     /** The path does not exist. */
     NO_SUCH_ROUTE(404, "no-such-route", "There is no such route"),
     /** The path does not support this method. */
@@ -59,6 +61,8 @@ public enum ErrorCode {
     COMPACTED(410, "compacted", "The log no longer holds these changes"),
     /** The position of a watch was counted by another incarnation of the store. */
     OTHER_INCARNATION(410, "other-incarnation", "The position belongs to another store"),
+    /** The node no longer holds the files of a backup. */
+    HOLD_ENDED(410, "hold-ended", "The hold has ended"),
     /** A condition of the request does not hold. Nothing was changed. */
     PRECONDITION_FAILED(412, "precondition-failed", "The condition of the request does not hold"),
     /** The key is longer than the limit. */
@@ -105,6 +109,8 @@ public enum ErrorCode {
     NOT_READY(503, "not-ready", "The server is not ready"),
     /** The cluster has no leader at the moment, or this node does not belong to a cluster yet. */
     NO_LEADER(503, "no-leader", "The cluster has no leader"),
+    /** Only the leader answers this request, and another node leads. */
+    NOT_LEADER(503, "not-leader", "This node is not the leader"),
     /** The store cannot free memory or disk space for writes. */
     STORE_BLOCKED(503, "store-blocked", "The store accepts no writes at the moment"),
     /** The write may or may not have been applied. */

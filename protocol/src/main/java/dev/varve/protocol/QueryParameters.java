@@ -38,6 +38,20 @@ public final class QueryParameters {
     public static final String LEARNER = "learner";
     public static final String TO = "to";
 
+    // ---- Backups ----
+
+    /** The index of the last log entry that an archive has. */
+    public static final String FROM = "from";
+
+    /** Where in a file its download begins. */
+    public static final String OFFSET = "offset";
+
+    /** True for a backup of what the node has, without asking the leader. */
+    public static final String STALE = "stale";
+
+    /** The highest rate for the files of a hold. */
+    public static final String BYTES_PER_SECOND = "bytes_per_second";
+
     private static final QueryParameters NONE = new QueryParameters(List.of());
 
     private record Parameter(byte[] name, byte[] value) {}

@@ -52,5 +52,18 @@ public final class Routes {
     public static final String COMPARE = "/v1/cluster/compare";
     public static final String DIGESTS = "/v1/cluster/digests";
 
+    // ---- Backups ----
+
+    public static final String BACKUP_HOLDS = "/v1/backup/holds";
+
+    /** {@link #ID} stands for the id of the hold. */
+    public static final String BACKUP_HOLD = "/v1/backup/holds/{id}";
+
+    /** The variable parts are the id of the hold and the name of a file. */
+    public static final String BACKUP_FILE = "/v1/backup/holds/{id}/{id}";
+
+    public static final String BACKUP_LOG = "/v1/backup/log";
+    public static final String BACKUP_STATUS = "/v1/backup/status";
+
     private Routes() {}
 }

@@ -18,6 +18,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
+import dev.varve.service.backup.BackupService;
 import dev.varve.service.watch.Watches;
 import dev.varve.storage.io.Environment;
 import io.netty.handler.ssl.SslContext;
@@ -120,13 +121,15 @@ final class ClientPorts {
         served.addListener(syncs);
         Watches watches = new Watches(served, pool);
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
+        BackupService backups = new BackupService(served, pool, audit, environment);
         Services present = new Services(
                 new KeyValueService(served, pool),
                 watches,
                 new ClusterAdmin(served, audit),
                 new UserAdmin(served, audit, environment.random()),
+                backups,
                 audit,
-                new MetricsPage(served, syncs, loops.metrics(), gauges(watches, more)));
+                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, more)));
         services = present;
         boolean closed = options.closedWithoutUsers();
         http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));

@@ -70,6 +70,8 @@ class AlarmsTest {
                         .cluster(founder)
                         .build());
                 RawClient client = new RawClient(server.httpAddress())) {
+            String report = "{\"backup\":\"2026-12-23T02:00:00Z\",\"archive\":\"2026-12-23T10:00:00Z\"}";
+            client.exchange(head("PUT /v1/backup/status", "Content-Length: " + report.length() + "\r\n") + report);
             page = client.exchange(head("GET /metrics")).text();
         }
         assertThat(alarming()).hasSizeGreaterThan(15).allSatisfy(metric -> {

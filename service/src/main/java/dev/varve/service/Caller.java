@@ -102,6 +102,7 @@ public final class Caller {
             case NONE -> true;
             case ANY_USER ->
                 !user.isAnonymous() || !(user.disabled() || user.rights().isEmpty());
+            case BACKUP -> user.has(Right.Kind.MONITOR) && user.may(Right.Kind.READ, KeyRange.all());
             case READ, WRITE, MONITOR, ADMIN -> user.has(kind(permission));
         };
     }
@@ -113,7 +114,10 @@ public final class Caller {
      */
     public void require(Permission permission) {
         if (!has(permission)) {
-            throw refusal("does not have the right " + label(permission));
+            throw refusal(
+                    permission == Permission.BACKUP
+                            ? "needs the right monitor and the right to read all keys"
+                            : "does not have the right " + label(permission));
         }
     }
 
@@ -171,7 +175,7 @@ public final class Caller {
             case WRITE -> Right.Kind.WRITE;
             case MONITOR -> Right.Kind.MONITOR;
             case ADMIN -> Right.Kind.ADMIN;
-            case NONE, ANY_USER -> throw new IllegalArgumentException("no right belongs to " + permission);
+            case NONE, ANY_USER, BACKUP -> throw new IllegalArgumentException("no right belongs to " + permission);
         };
     }
 }

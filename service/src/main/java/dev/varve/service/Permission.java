@@ -12,6 +12,8 @@ public enum Permission {
     WRITE,
     /** The right to see metrics, health, and the state of the cluster and its files. */
     MONITOR,
+    /** The right {@code monitor} and the right to read all keys. A backup shows also the hashes of secrets. */
+    BACKUP,
     /** Every right. */
     ADMIN
 }

@@ -66,6 +66,14 @@ public final class ServiceException extends RuntimeException {
         SNAPSHOT_EXPIRED,
         /** The log no longer has the changes that a watch should report next. */
         COMPACTED,
+        /** The log no longer has the entries that an archive needs next. */
+        ARCHIVE_BEHIND,
+        /** Only the leader answers this request, and another node leads. */
+        NOT_LEADER,
+        /** The node no longer holds the files of a backup. */
+        HOLD_ENDED,
+        /** A hold has no file of this name. */
+        FILE_NOT_HELD,
         /** What is read is damaged, here and on the replicas that answered. */
         CORRUPTION,
         /** The read failed for another reason. */
@@ -120,7 +128,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** The failure of a read that may have met anything. Logs damage and defects. */
-    static ServiceException ofRead(Throwable failure) {
+    public static ServiceException ofRead(Throwable failure) {
         return switch (failure) {
             case ServiceException known -> known;
             case StoreException known -> {

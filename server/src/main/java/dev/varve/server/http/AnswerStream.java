@@ -6,6 +6,7 @@ import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,9 @@ final class AnswerStream {
 
     /** Space after a piece for CR, LF, and the last chunk. */
     private static final int CHUNK_SUFFIX_BYTES = 7;
+
+    /** Shorter delays add up first, since each costs a timer. */
+    private static final long DELAY_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(5);
 
     private static final byte[] LINE_END = {'\r', '\n'};
     static final byte[] LAST_CHUNK = "0\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
@@ -123,6 +127,16 @@ final class AnswerStream {
 
     private void produceNext() {
         producing = true;
+        long delayNanos = source.delayNanos();
+        if (delayNanos >= DELAY_NANOS_MIN) {
+            Runnable later = () -> connection.guard(this::produceNow);
+            var _ = connection.loop().eventLoop().schedule(later, delayNanos, TimeUnit.NANOSECONDS);
+        } else {
+            produceNow();
+        }
+    }
+
+    private void produceNow() {
         if (!onPool) {
             // Not immediately, so that other connections of this loop can run between two pieces.
             connection.later(this::produce);

@@ -25,6 +25,11 @@ interface BodySource extends AutoCloseable {
         return false;
     }
 
+    /** How long the next piece must wait, to keep a rate. */
+    default long delayNanos() {
+        return 0;
+    }
+
     /** The revision of the store that the body shows. Known as soon as the first piece has been written. */
     long revision();
 

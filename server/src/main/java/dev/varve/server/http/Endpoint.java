@@ -101,10 +101,15 @@ record Endpoint(
 
     /** Does the task of an administrator, which the body describes. */
     static Endpoint task(String path, String method, BodyRule body, Parser parser) {
+        return task(path, method, Permission.ADMIN, body, parser);
+    }
+
+    /** An endpoint for a task that writes no keys. */
+    static Endpoint task(String path, String method, Permission permission, BodyRule body, Parser parser) {
         return new Endpoint(
                 path,
                 List.of(method),
-                Permission.ADMIN,
+                permission,
                 OperationKind.OTHER,
                 body,
                 Order.IN_TURN,

@@ -29,6 +29,7 @@ final class Endpoints {
                     WatchHandler.ENDPOINTS,
                     ClusterEndpoints.ENDPOINTS,
                     UserEndpoints.ENDPOINTS,
+                    BackupEndpoints.ENDPOINTS,
                     ServerEndpoints.ENDPOINTS)
             .flatMap(List::stream)
             .toList();

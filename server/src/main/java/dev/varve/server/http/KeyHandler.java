@@ -209,6 +209,28 @@ final class KeyHandler implements ValueReader, RangeReader {
 
     // ---- Answers that are produced piece by piece ----
 
+    /**
+     * Answers with a body that is no key or range, and is produced on the read pool.
+     *
+     * @param rawBytes the length of a body of stored bytes; -1 for a body of the given media type
+     * @param memoryBytes the memory that the answer needs
+     */
+    void stream(Request next, BodySource source, String mediaType, long rawBytes, long memoryBytes) {
+        tags.clear();
+        if (!next.headOnly()) {
+            withMemory(
+                    memoryBytes,
+                    () -> startStream(new AnswerStream(connection, next, source, mediaType, -1, rawBytes, true)));
+        } else if (rawBytes < 0) {
+            headOf(mediaType, next, source.revision(), -1);
+        } else {
+            boolean close = connection.closesAfterThis();
+            connection.send(
+                    next,
+                    connection.answers().valueStart(allocator(), next, close, tags, source.revision(), -1, rawBytes));
+        }
+    }
+
     private void startStream(AnswerStream begun) {
         stream = begun;
         if (!begun.start()) {

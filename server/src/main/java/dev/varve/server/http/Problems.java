@@ -196,6 +196,13 @@ final class Problems {
                         ErrorCode.COMPACTED,
                         sentence(failure),
                         "Ask another node, or list the keys again and watch from there.");
+            case ARCHIVE_BEHIND ->
+                new Problem(ErrorCode.COMPACTED, sentence(failure), "Make a backup, and archive the log from there.");
+            case NOT_LEADER -> new Problem(ErrorCode.NOT_LEADER, sentence(failure), "Send the request to the leader.");
+            case HOLD_ENDED -> new Problem(ErrorCode.HOLD_ENDED, sentence(failure), "Take a new hold.");
+            case FILE_NOT_HELD ->
+                new Problem(
+                        ErrorCode.FILE_NOT_HELD, sentence(failure), "Use a name from the answer that gave the hold.");
             case CORRUPTION ->
                 new Problem(
                         ErrorCode.CORRUPTION,

@@ -3,6 +3,7 @@ package dev.varve.server.metrics;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.service.backup.BackupService;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
@@ -20,6 +21,7 @@ public final class MetricsPage {
     private static final String OPEN_METRICS = "application/openmetrics-text";
 
     private final ServedStore served;
+    private final BackupService backups;
     private final LogSyncMetrics syncs;
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
@@ -33,8 +35,14 @@ public final class MetricsPage {
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public record Text(String mediaType, byte[] bytes) {}
 
-    public MetricsPage(ServedStore served, LogSyncMetrics syncs, List<LoopMetrics> loops, List<Gauge> gauges) {
+    public MetricsPage(
+            ServedStore served,
+            BackupService backups,
+            LogSyncMetrics syncs,
+            List<LoopMetrics> loops,
+            List<Gauge> gauges) {
         this.served = served;
+        this.backups = backups;
         this.syncs = syncs;
         this.loops = List.copyOf(loops);
         this.gauges = List.copyOf(gauges);
@@ -66,6 +74,7 @@ public final class MetricsPage {
         metrics.addAll(ClusterMetrics.collect(served.view(), served.lastCompared()));
         metrics.addAll(SequencerMetrics.collect(served.sequencerStats()));
         metrics.addAll(SecretMetrics.collect(served.users().known()));
+        metrics.addAll(BackupMetrics.collect(backups.progress()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(
                 "varve_build_info",

@@ -5,6 +5,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
+import dev.varve.service.backup.BackupService;
 import dev.varve.service.watch.Watches;
 
 /** The services of an open store, which all ports share. */
@@ -13,6 +14,7 @@ public record Services(
         Watches watches,
         ClusterAdmin admin,
         UserAdmin users,
+        BackupService backups,
         AuditLog audit,
         MetricsPage metrics) {
 

@@ -3,6 +3,8 @@ package dev.varve.server.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.BackupHold;
+import dev.varve.protocol.Routes;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.InputStream;
@@ -46,6 +48,7 @@ class RouteHeadersTest {
             "/v1/key", "?key=k",
             "/v1/keys", "?prefix=k",
             "/v1/increment", "?key=k",
+            "/v1/backup/log", "?from=0",
             "/v1/cluster/members", "?id=n2");
 
     private static final Map<String, String> BODIES = Map.of(
@@ -56,12 +59,25 @@ class RouteHeadersTest {
     private final HttpClient client = HttpClient.newHttpClient();
     private VarveServer server;
 
+    /** The path of a file of a hold. */
+    private String heldFile = "";
+
     private record Answer(int status, String tag, String problem) {}
 
     @BeforeAll
-    void start(@TempDir Path directory) {
+    void start(@TempDir Path directory) throws Exception {
         server = VarveServer.start(
                 ServerOptions.builder(directory).http("127.0.0.1", 0).build());
+        server.store().put(new byte[1], new byte[1]);
+        URI holds = URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + Routes.BACKUP_HOLDS);
+        BackupHold hold = BackupHold.parse(client.send(
+                        HttpRequest.newBuilder(holds)
+                                .POST(BodyPublishers.noBody())
+                                .build(),
+                        BodyHandlers.ofString())
+                .body());
+        heldFile = Routes.BACKUP_HOLDS + "/" + hold.id() + "/"
+                + hold.files().getFirst().name();
     }
 
     @AfterAll
@@ -95,7 +111,9 @@ class RouteHeadersTest {
 
     private Answer send(String route, String... headers) throws Exception {
         String[] parts = route.split(" ", -1);
-        String target = parts[1].replace("{id}", "someone") + QUERIES.getOrDefault(parts[1], "");
+        String target = parts[1].equals(Routes.BACKUP_FILE)
+                ? heldFile
+                : parts[1].replace("{id}", "someone") + QUERIES.getOrDefault(parts[1], "");
         String body = BODIES.getOrDefault(route, parts[0].equals("PUT") ? "1" : "");
         HttpRequest.Builder request = HttpRequest.newBuilder(
                         URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + target))

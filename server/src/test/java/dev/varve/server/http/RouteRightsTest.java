@@ -39,6 +39,8 @@ class RouteRightsTest {
             entry("DELETE /v1/key", "?key=k"),
             entry("DELETE /v1/keys", "?prefix=k"),
             entry("POST /v1/increment", "?key=n"),
+            entry("GET /v1/backup/log", "?from=0"),
+            entry("HEAD /v1/backup/log", "?from=0"),
             entry("PUT /put", "?key=k"),
             entry("DELETE /delete", "?key=k"),
             entry("POST /v1/cluster/members", "?id=n2"),
@@ -83,6 +85,7 @@ class RouteRightsTest {
             secrets.put("monitor", add(server, null, "monitor", "{\"monitor\":true}"));
             secrets.put("reader", add(server, null, "reader", "{\"read\":\"\"}"));
             secrets.put("writer", add(server, null, "writer", "{\"write\":\"\"}"));
+            secrets.put("backup", add(server, null, "backup", "{\"monitor\":true},{\"read\":\"\"}"));
             secrets.put("admin", admin);
             send(server, "PUT", "/v1/users/anonymous", admin, "{\"rights\":[]}")
                     .body()
@@ -116,9 +119,10 @@ class RouteRightsTest {
         boolean allowed = switch (needed) {
             case NONE -> true;
             case ANY_USER -> !user.equals("stranger");
-            case READ -> List.of("reader", "writer", "admin").contains(user);
+            case READ -> List.of("reader", "writer", "backup", "admin").contains(user);
             case WRITE -> List.of("writer", "admin").contains(user);
-            case MONITOR -> List.of("monitor", "admin").contains(user);
+            case MONITOR -> List.of("monitor", "backup", "admin").contains(user);
+            case BACKUP -> List.of("backup", "admin").contains(user);
             case ADMIN -> user.equals("admin");
         };
         return allowed ? 0 : user.equals("stranger") ? 401 : 403;

@@ -119,7 +119,8 @@ public final class HeldFiles implements Closeable {
         return new HeldFiles(environment, directory, new ShippedState(state, shipped), modified);
     }
 
-    private static List<FileName> names(ManifestState state) {
+    /** Returns the names of the files of a checkpoint. */
+    static List<FileName> names(ManifestState state) {
         Stream<FileName> segments = state.segments().stream().map(id -> new FileName(FileKind.LOG, id));
         Stream<FileName> values = state.values().stream().map(info -> new FileName(FileKind.VALUES, info.id()));
         Stream<FileName> tables = state.tables().stream().map(table -> new FileName(FileKind.TABLE, table.id()));

@@ -119,6 +119,12 @@ final class Requests {
             MONITOR GET /v1/cluster
             MONITOR GET /v1/cluster/digests
             MONITOR GET /v1/admin/damage
+            BACKUP POST /v1/backup/holds
+            BACKUP GET /v1/backup/holds/$text/$text
+            BACKUP DELETE /v1/backup/holds/$text
+            BACKUP GET /v1/backup/log?from=0
+            BACKUP PUT /v1/backup/status {"backup":"$text"}
+            BACKUP GET /v1/backup/status
             ADMIN POST /v1/cluster/members?id=$text
             ADMIN POST /v1/cluster/members/$text/promote
             ADMIN DELETE /v1/cluster/members?id=$text

@@ -96,7 +96,7 @@ class RightsTest {
                         case READ -> ownKeys && (writes || this == READER);
                         case WRITE -> ownKeys && writes;
                         case MONITOR -> monitors();
-                        case ALL_KEYS, ADMIN -> false;
+                        case ALL_KEYS, BACKUP, ADMIN -> false;
                     };
         }
     }

@@ -193,7 +193,8 @@ class SizesTest {
         if (!answer.isError()
                 || row.line().startsWith("HEAD ")
                 || words.startsWith("-UNKNOWN")
-                || words.contains("key-not-found")) {
+                || words.contains("key-not-found")
+                || words.contains("not-leader")) {
             return; // On a busy machine a large write takes longer than Redis clients wait.
         }
         boolean failed = answer.status() >= 500 || words.startsWith("-LOADING");

@@ -1,0 +1,151 @@
+package dev.varve.cli.backup;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.source.HoldEndedException;
+import dev.varve.backup.source.LogGoneException;
+import dev.varve.backup.source.UnavailableException;
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.Usage;
+import dev.varve.client.ClientOptions;
+import dev.varve.client.OutcomeUnknownException;
+import dev.varve.client.OverloadedException;
+import dev.varve.client.RefusedException;
+import dev.varve.client.UnreachableException;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.UnexpectedAnswerException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+
+/** Sends the requests of a backup to one node, and says of each failure whether waiting can cure it. Thread-safe. */
+final class NodeRequests implements AutoCloseable {
+
+    private static final ClientOptions ONCE = ClientOptions.defaults().withRetryFor(Duration.ZERO);
+
+    private final ConnectionOptions connection;
+    private final String url;
+
+    @GuardedBy("this")
+    private VarveClient client;
+
+    /** The secret that the client sends. */
+    @GuardedBy("this")
+    private @Nullable String secret;
+
+    NodeRequests(ConnectionOptions connection, String url) {
+        this.connection = connection;
+        this.url = url;
+        this.secret = connection.secret();
+        this.client = connection.connect(url, ONCE);
+    }
+
+    String url() {
+        return url;
+    }
+
+    /** Sends a request. After a 401 it is sent once more if the file of the secret has changed. */
+    <T> T send(Function<VarveClient, T> request) throws IOException {
+        try {
+            try {
+                return request.apply(client());
+            } catch (RefusedException e) {
+                if (!is(e, ErrorCode.UNAUTHENTICATED) || !takeNewSecret()) {
+                    throw e;
+                }
+                return request.apply(client());
+            }
+        } catch (RefusedException e) {
+            throw refusal(e);
+        } catch (VarveException e) {
+            throw new UnavailableException(trouble(e), e);
+        } catch (UnexpectedAnswerException | JacksonException e) {
+            throw new BackupException(
+                    "The answer of " + url + " cannot be read. Check that the URL is that of a Varve server.", e);
+        }
+    }
+
+    /** Requests entries. Damaged entries count as gone: no later request gets them, but a new backup passes them. */
+    InputStream readLog(String target) throws IOException {
+        try {
+            return send(sender -> sender.download(target));
+        } catch (UnavailableException e) {
+            if (e.getCause() instanceof RefusedException refusal && is(refusal, ErrorCode.CORRUPTION)) {
+                throw new LogGoneException(url + ": " + refusal.getMessage());
+            }
+            throw e;
+        }
+    }
+
+    private synchronized VarveClient client() {
+        return client;
+    }
+
+    private synchronized boolean takeNewSecret() {
+        try {
+            String present = connection.secret();
+            if (Objects.equals(present, secret)) {
+                return false;
+            }
+            VarveClient before = client;
+            client = connection.connect(url, ONCE);
+            secret = present;
+            before.close();
+            return true;
+        } catch (Usage e) {
+            return false; // The file is being replaced. The refusal says what is needed.
+        }
+    }
+
+    private IOException refusal(RefusedException refusal) {
+        String message = url + ": " + ErrorMessage.of(refusal);
+        if (is(refusal, ErrorCode.HOLD_ENDED)) {
+            return new HoldEndedException(message.replace(" Take a new hold.", ""));
+        }
+        if (is(refusal, ErrorCode.COMPACTED)) {
+            return new LogGoneException("The log of " + url + " no longer has the entries that the archive needs.");
+        }
+        if (is(refusal, ErrorCode.NO_SUCH_ROUTE)) {
+            return new UnavailableException(
+                    url + " runs a version that is too old for backups. Upgrade it, or stop it and use"
+                            + " 'varve backup create --data DIR'.",
+                    refusal);
+        }
+        if (is(refusal, ErrorCode.NOT_ALLOWED)) {
+            return new BackupException(
+                    url + " refuses this user. Backups need the right monitor and the right to read all keys:"
+                            + " varve user add backup --read \"\" --monitor.",
+                    refusal);
+        }
+        // A proxy may answer 404 or 408 while the server restarts.
+        boolean passes = refusal.status() >= 500 || refusal.status() == 404 || refusal.status() == 408;
+        return passes ? new UnavailableException(message, refusal) : new BackupException(message, refusal);
+    }
+
+    private String trouble(VarveException failure) {
+        return switch (failure) {
+            case UnreachableException e -> String.valueOf(e.getMessage());
+            case OutcomeUnknownException _ -> url + " did not answer, or the connection broke.";
+            case OverloadedException e
+            when e.code().equals(ErrorCode.NO_LEADER.code()) ->
+                url + " has no leader. 'varve backup create --stale' needs none.";
+            default -> url + ": " + failure.getMessage();
+        };
+    }
+
+    private static boolean is(RefusedException refusal, ErrorCode code) {
+        return refusal.code().equals(code.code());
+    }
+
+    @Override
+    public synchronized void close() {
+        client.close();
+    }
+}

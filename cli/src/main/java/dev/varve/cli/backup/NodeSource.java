@@ -1,0 +1,214 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.BackupStatus;
+import dev.varve.backup.source.Hold;
+import dev.varve.backup.source.LogAnswer;
+import dev.varve.backup.source.UnavailableException;
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Usage;
+import dev.varve.client.ClientOptions;
+import dev.varve.client.VarveClient;
+import dev.varve.protocol.BackupHold;
+import dev.varve.protocol.BackupLog;
+import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.Routes;
+import dev.varve.storage.format.Checksum;
+import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.FileName;
+import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.StoreId;
+import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.manifest.ManifestState;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.List;
+
+/** One running server or node, reached over HTTP. It sends each request once; the caller repeats it. Thread-safe. */
+public final class NodeSource implements BackupSource {
+
+    /** A leader that cannot confirm its leadership within this time has probably been replaced. */
+    private static final Duration LOG_TIMEOUT = Duration.ofSeconds(5);
+
+    private final NodeRequests node;
+    private final String holdTarget;
+    private final String logTimeout;
+
+    private NodeSource(NodeRequests node, Duration timeout, boolean stale, long bytesPerSecond) {
+        this.node = node;
+        // The node gives up before this command does, and so can say why.
+        Duration ofNode =
+                Duration.ofMillis(Math.clamp(timeout.toMillis() * 3 / 4, 1, ParameterText.TIMEOUT_MAX.toMillis()));
+        this.holdTarget = Routes.BACKUP_HOLDS + "?" + QueryParameters.STALE + "=" + stale + "&"
+                + QueryParameters.BYTES_PER_SECOND + "=" + bytesPerSecond + timeout(ofNode);
+        this.logTimeout = timeout(Collections.min(List.of(ofNode, LOG_TIMEOUT)));
+    }
+
+    private static String timeout(Duration timeout) {
+        return "&" + QueryParameters.TIMEOUT + "=" + ParameterText.of(timeout);
+    }
+
+    /**
+     * Returns a source for each URL of a command. Sends nothing yet.
+     *
+     * @param stale true to back up what a node has, also if it has no leader
+     * @param bytesPerSecond the highest rate for files; 0 for no limit
+     * @throws Usage if an option is wrong
+     */
+    public static List<BackupSource> of(ConnectionOptions connection, boolean stale, long bytesPerSecond) {
+        if (bytesPerSecond != 0 && bytesPerSecond < BackupHold.BYTES_PER_SECOND_MIN) {
+            throw new Usage("--bytes-per-second must be at least " + (BackupHold.BYTES_PER_SECOND_MIN >> 10)
+                    + "KiB, or 0 for no limit.");
+        }
+        List<URI> urls;
+        try (VarveClient all = connection.connectWithoutPrompt(connection.url(), ClientOptions.defaults())) {
+            urls = all.servers();
+        }
+        return urls.stream()
+                .distinct()
+                .<BackupSource>map(url -> new NodeSource(
+                        new NodeRequests(connection, url.toString()), connection.timeout(), stale, bytesPerSecond))
+                .toList();
+    }
+
+    @Override
+    public String address() {
+        return node.url();
+    }
+
+    @Override
+    public Hold hold() throws IOException {
+        BackupHold answer = node.send(client ->
+                BackupHold.parse(client.document("POST", holdTarget, null, null).text()));
+        try {
+            List<BackupFile> files = answer.files().stream()
+                    .map(file -> new BackupFile(
+                            FileName.parse(file.name())
+                                    .orElseThrow(
+                                            () -> new IllegalArgumentException("it has a file of an unknown kind")),
+                            file.sizeBytes(),
+                            file.modifiedMicros()))
+                    .toList();
+            return new NodeHold(
+                    node, target(answer), manifest(answer), files, answer.wallMicros(), answer.clusterMicros());
+        } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
+            BackupException failure = new BackupException(
+                    "The checkpoint of " + address() + " cannot be read: " + e.getMessage()
+                            + ". If the server is newer than this command, use the command of its version.",
+                    e);
+            try {
+                release(node, target(answer));
+            } catch (IOException suppressed) {
+                failure.addSuppressed(suppressed);
+            }
+            throw failure;
+        }
+    }
+
+    private static String target(BackupHold hold) {
+        return Routes.BACKUP_HOLD.replace(Routes.ID, hold.id());
+    }
+
+    private static ManifestState manifest(BackupHold hold) throws IOException {
+        byte[] edits = Base64.getDecoder().decode(hold.manifest());
+        if (Integer.toUnsignedLong(Checksum.of(edits, 0, edits.length)) != hold.manifestChecksum()) {
+            throw new IOException("its manifest was damaged in transit");
+        }
+        StoreId store = new StoreId(
+                HexFormat.fromHexDigitsToLong(hold.storeId(), 0, 16),
+                HexFormat.fromHexDigitsToLong(hold.storeId(), 16, 32));
+        return ManifestState.decode(
+                store, ByteBuffer.wrap(edits).order(ByteOrder.LITTLE_ENDIAN), new FileName(FileKind.MANIFEST, 0));
+    }
+
+    private static void release(NodeRequests node, String target) throws IOException {
+        node.send(client -> client.document("DELETE", target, null, null));
+    }
+
+    @Override
+    public LogAnswer log(long afterIndex) throws IOException {
+        String target = Routes.BACKUP_LOG + "?" + QueryParameters.FROM + "=" + afterIndex + logTimeout;
+        InputStream body = node.readLog(target);
+        try (body) {
+            return answer(new BackupLog.Reader(new BufferedInputStream(body, 64 << 10)));
+        } catch (UnsupportedVersionException e) {
+            throw new BackupException(String.valueOf(e.getMessage()), e);
+        } catch (IOException e) {
+            throw new UnavailableException(
+                    "The log of " + address() + " did not arrive: " + IoErrors.describe(e) + ".", e);
+        }
+    }
+
+    private LogAnswer answer(BackupLog.Reader reader) throws IOException {
+        BackupLog.Head head = reader.head();
+        List<LogEntry> entries = new ArrayList<>();
+        for (BackupLog.Entry entry = reader.next(); entry != null; entry = reader.next()) {
+            RecordType type = RecordType.of(entry.type());
+            if (type == null || !type.isEntry()) {
+                throw new UnsupportedVersionException("The log of " + address() + " has an entry of the unknown type "
+                        + entry.type() + ". Use the command of that server's version.");
+            }
+            long index = head.index() + 1 + entries.size();
+            entries.add(
+                    new LogEntry(type, index, entry.term(), entry.timeMicros(), entry.firstRevision(), entry.frames()));
+        }
+        return new LogAnswer(
+                head.incarnation(),
+                new EntryMark(head.index(), head.term(), head.timeMicros()),
+                entries,
+                reader.isComplete(),
+                head.wallMicros(),
+                head.clusterMicros());
+    }
+
+    @Override
+    public void report(BackupStatus status) throws IOException {
+        List<BackupProgress.Period> periods = status.periods().stream()
+                .map(span -> new BackupProgress.Period(span.from(), span.to()))
+                .toList();
+        String json = new BackupProgress(status.backup(), status.archive(), status.verified(), periods).toJson();
+        node.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
+    }
+
+    @Override
+    public void close() {
+        node.close();
+    }
+
+    private record NodeHold(
+            NodeRequests node,
+            String target,
+            ManifestState state,
+            List<BackupFile> files,
+            long wallMicros,
+            long clusterMicros)
+            implements Hold {
+
+        @Override
+        public InputStream read(BackupFile file, long offset) throws IOException {
+            return node.send(client ->
+                    client.download(target + "/" + file.name() + "?" + QueryParameters.OFFSET + "=" + offset));
+        }
+
+        @Override
+        public void close() throws IOException {
+            release(node, target);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+package dev.varve.server.http;
+
+import dev.varve.protocol.BackupHold;
+import dev.varve.protocol.BackupLog;
+import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.Routes;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.net.Refusals;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.service.backup.BackupBody;
+import dev.varve.service.backup.BackupService;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The routes of {@code varve backup}. */
+final class BackupEndpoints {
+
+    /** The memory of a download: its pieces in transit, and the window of the log. A large entry needs more. */
+    private static final long DOWNLOAD_BYTES = 384 << 10;
+
+    static final List<Endpoint> ENDPOINTS = List.of(
+            change(Routes.BACKUP_HOLDS, "POST", BodyRule.NONE, BackupEndpoints::hold)
+                    .only(QueryParameters.STALE, QueryParameters.BYTES_PER_SECOND, QueryParameters.TIMEOUT),
+            change(Routes.BACKUP_HOLD, "DELETE", BodyRule.NONE, BackupEndpoints::release)
+                    .only(QueryParameters.TIMEOUT),
+            read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
+            read(Routes.BACKUP_LOG, BackupEndpoints::log).only(QueryParameters.FROM, QueryParameters.TIMEOUT),
+            read(Routes.BACKUP_STATUS, parameters -> BackupEndpoints::progress).only(QueryParameters.TIMEOUT),
+            change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
+                    .only(QueryParameters.TIMEOUT));
+
+    private BackupEndpoints() {}
+
+    private static Endpoint read(String path, Endpoint.Parser parser) {
+        return Endpoint.read(path, Permission.BACKUP, OperationKind.OTHER, parser);
+    }
+
+    private static Endpoint change(String path, String method, BodyRule body, Endpoint.Parser parser) {
+        return Endpoint.task(path, method, Permission.BACKUP, body, parser);
+    }
+
+    private static BackupService backups(HttpConnection connection) {
+        return connection.server().services().backups();
+    }
+
+    private static Endpoint.Handler hold(Parameters parameters) {
+        boolean stale = parameters.flag(QueryParameters.STALE);
+        long rate = rate(parameters.optionalText(QueryParameters.BYTES_PER_SECOND));
+        return (connection, request, body) -> {
+            BackupService backups = backups(connection);
+            await(
+                    connection,
+                    request,
+                    backups.hold(request.caller(), stale, rate, request.deadlineNanos()),
+                    hold -> {
+                        byte[] json = AnswerWriter.utf8(hold.toJson()); // Some MiB for a large store.
+                        connection.keys().stream(
+                                request,
+                                ValueSource.raw(json, hold.revision()),
+                                AnswerWriter.JSON,
+                                -1,
+                                DOWNLOAD_BYTES + json.length);
+                    },
+                    unwanted -> {
+                        var _ = backups.release(request.caller(), unwanted.id());
+                    });
+        };
+    }
+
+    private static long rate(@Nullable String text) {
+        long rate = text == null
+                ? BackupHold.BYTES_PER_SECOND_DEFAULT
+                : ParameterText.number(QueryParameters.BYTES_PER_SECOND, text);
+        if (rate != 0 && rate < BackupHold.BYTES_PER_SECOND_MIN) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_PARAMETER,
+                    "The query parameter \"" + QueryParameters.BYTES_PER_SECOND + "\" is too small.",
+                    "Give at least " + BackupHold.BYTES_PER_SECOND_MIN + ", or 0 for no limit.");
+        }
+        return rate;
+    }
+
+    private static Endpoint.Handler release(Parameters parameters) {
+        String id = parameters.variable(0);
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                backups(connection).release(request.caller(), id),
+                done -> connection.noContent(request),
+                unwanted -> {});
+    }
+
+    private static Endpoint.Handler file(Parameters parameters) {
+        String id = parameters.variable(0);
+        String file = parameters.variable(1);
+        String text = parameters.optionalText(QueryParameters.OFFSET);
+        long offset = text == null ? 0 : position(QueryParameters.OFFSET, text);
+        return (connection, request, body) ->
+                download(connection, request, backups(connection).file(request.caller(), id, file, offset));
+    }
+
+    private static Endpoint.Handler log(Parameters parameters) {
+        long from = position(QueryParameters.FROM, parameters.text(QueryParameters.FROM));
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                backups(connection).log(request.caller(), from, request.deadlineNanos()),
+                entries -> download(connection, request, entries),
+                unwanted -> {});
+    }
+
+    private static long position(String name, String text) {
+        Long position = ParameterText.number(text);
+        if (position == null || position < 0) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_PARAMETER,
+                    "The query parameter \"" + name + "\" is not a whole number of at least 0.",
+                    "Give a number such as " + name + "=0.");
+        }
+        return position;
+    }
+
+    private static void progress(HttpConnection connection, Request request, byte[] body) {
+        connection.json(
+                request, AnswerWriter.utf8(backups(connection).progress().toJson()));
+    }
+
+    private static void report(HttpConnection connection, Request request, byte[] body) {
+        backups(connection).report(request.caller(), BackupProgress.parseBody(body));
+        connection.noContent(request);
+    }
+
+    /**
+     * Answers when another thread has done the work.
+     *
+     * @param unwanted receives the result instead if the deadline has passed, or the client has left
+     */
+    private static <T> void await(
+            HttpConnection connection,
+            Request request,
+            CompletableFuture<T> work,
+            Consumer<T> answer,
+            Consumer<T> unwanted) {
+        Executor suspended = connection.suspend(Refusals.deadlineExceeded());
+        var _ = work.whenComplete((result, failure) -> {
+            if (failure instanceof ServiceException known) {
+                suspended.execute(() -> connection.fail(request, Problems.of(known)));
+                return;
+            }
+            AtomicBoolean answered = new AtomicBoolean();
+            suspended.execute(() -> {
+                answered.set(true);
+                answer.accept(result);
+            });
+            connection.later(() -> {
+                if (!answered.get()) {
+                    unwanted.accept(result);
+                }
+            });
+        });
+    }
+
+    private static void download(HttpConnection connection, Request request, BackupBody body) {
+        connection.keys().stream(request, new Download(body), BackupLog.MEDIA_TYPE, body.sizeBytes(), DOWNLOAD_BYTES);
+    }
+
+    private record Download(BackupBody body) implements BodySource {
+
+        @Override
+        public boolean fill(ByteBuffer out) {
+            return body.fill(out);
+        }
+
+        @Override
+        public long memoryBytes() {
+            return body.memoryBytes();
+        }
+
+        @Override
+        public boolean awaitsMemory() {
+            return body.awaitsMemory();
+        }
+
+        @Override
+        public long delayNanos() {
+            return body.delayNanos();
+        }
+
+        @Override
+        public long revision() {
+            return body.revision();
+        }
+
+        @Override
+        public void close() {}
+    }
+}

@@ -1,0 +1,129 @@
+package dev.varve.service.backup;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.protocol.BackupHold;
+import dev.varve.service.ServiceException;
+import dev.varve.service.ServiceException.Kind;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.files.ShippedState.ShippedFile;
+import dev.varve.storage.format.Checksum;
+import dev.varve.storage.manifest.ManifestState;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The holds that clients have, by their ids. The store ends those that are unused or fill the disk. Thread-safe. */
+final class BackupHolds {
+
+    private static final int HOLDS_MAX = 4;
+
+    /** @param files the files by name; a name from a request is only ever looked up here */
+    private record Held(HeldFiles held, Map<String, ShippedFile> files, BackupRate.Pace pace) {}
+
+    @GuardedBy("this")
+    private final Map<String, Held> holds = new HashMap<>();
+
+    /** The number of holds that are being made. */
+    @GuardedBy("this")
+    private int making;
+
+    /** Makes a hold. Waits for a flush. */
+    BackupHold add(StateMachine state, BackupRate.Pace pace) {
+        reserve();
+        try {
+            RandomGenerator random = state.environment().random();
+            String id = HexFormat.of().toHexDigits(random.nextLong())
+                    + HexFormat.of().toHexDigits(random.nextLong());
+            HeldFiles held = state.hold("backup-" + id, true);
+            Map<String, ShippedFile> files = held.contents().files().stream()
+                    .collect(Collectors.toMap(file -> file.name().toString(), file -> file));
+            synchronized (this) {
+                holds.put(id, new Held(held, files, pace));
+            }
+            return describe(id, held, state);
+        } catch (IOException e) {
+            throw Failures.of("cannot hold the files of the store", e);
+        } finally {
+            synchronized (this) {
+                making--;
+            }
+        }
+    }
+
+    private synchronized void reserve() {
+        holds.values().removeIf(hold -> hold.held.hasEnded());
+        if (holds.size() + making >= HOLDS_MAX) {
+            throw new ServiceException(
+                    Kind.OVERLOADED,
+                    "the node holds files for " + HOLDS_MAX + " backups already; the hold of a backup that was killed"
+                            + " ends after five minutes");
+        }
+        making++;
+    }
+
+    private static BackupHold describe(String id, HeldFiles held, StateMachine state) {
+        ManifestState manifest = held.contents().state();
+        ByteBuffer encoded = manifest.encode();
+        byte[] edits = new byte[encoded.remaining()];
+        encoded.get(edits);
+        return new BackupHold(
+                id,
+                manifest.madeCheckpoint().revision(),
+                manifest.storeId().toString(),
+                Base64.getEncoder().encodeToString(edits),
+                Integer.toUnsignedLong(Checksum.of(edits, 0, edits.length)),
+                state.environment().wallMicros(),
+                state.log().clock().micros(),
+                held.contents().files().stream()
+                        .map(file -> new BackupHold.File(
+                                file.name().toString(), file.sizeBytes(), held.modifiedMicros(file.name())))
+                        .toList());
+    }
+
+    /** Returns a file from an offset on. Never blocks. */
+    BackupBody open(String id, String name, long offset) {
+        Held hold = find(id);
+        if (hold == null) {
+            throw new ServiceException(
+                    Kind.HOLD_ENDED, "the node has no such hold: it has ended, or the node has restarted");
+        }
+        try {
+            hold.held.use();
+        } catch (IOException e) {
+            throw Failures.of("cannot read the file", e);
+        }
+        ShippedFile file = hold.files.get(name);
+        if (file == null) {
+            throw new ServiceException(Kind.FILE_NOT_HELD, "the hold has no file of this name");
+        }
+        if (offset > file.sizeBytes()) {
+            throw new ServiceException(
+                    Kind.INVALID_ARGUMENT,
+                    "the offset " + offset + " is beyond the " + file.sizeBytes() + " bytes of " + name);
+        }
+        return new HeldFileBody(hold.held, file, offset, hold.pace);
+    }
+
+    private synchronized @Nullable Held find(String id) {
+        return holds.get(id);
+    }
+
+    /** Releases a hold, if there is one. Waits for the deletion of its links. */
+    void release(String id) {
+        Held hold = find(id);
+        try {
+            if (hold != null) {
+                hold.held.close();
+            }
+        } catch (IOException e) {
+            throw Failures.of("cannot remove the held files", e);
+        }
+    }
+}

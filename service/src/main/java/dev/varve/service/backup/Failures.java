@@ -1,0 +1,25 @@
+package dev.varve.service.backup;
+
+import dev.varve.service.ServiceException;
+import dev.varve.service.ServiceException.Kind;
+import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.io.IoErrors;
+import java.io.IOException;
+
+/** Turns errors of the store into failures of requests. */
+final class Failures {
+
+    private Failures() {}
+
+    /** @param what a clause such as "cannot read the log" */
+    static ServiceException of(String what, IOException error) {
+        if (error instanceof HeldFiles.EndedException) {
+            return new ServiceException(Kind.HOLD_ENDED, IoErrors.describe(error));
+        }
+        Kind kind = error instanceof CorruptionException
+                ? Kind.CORRUPTION
+                : IoErrors.isDiskFull(error) ? Kind.DISK_FULL : Kind.READ_FAILED;
+        return new ServiceException(kind, what + ": " + IoErrors.describe(error));
+    }
+}

@@ -1,0 +1,106 @@
+package dev.varve.service.backup;
+
+import dev.varve.protocol.BackupLog;
+import dev.varve.storage.engine.DurableEntries;
+import dev.varve.storage.log.LogEntry;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/**
+ * About 8 MiB of entries. If an entry cannot be read, the answer ends before it. The next request begins there, and
+ * gets the error.
+ */
+final class LogBody implements BackupBody {
+
+    /** A larger entry needs memory of its own: for its record, and for the copy with plain checksums. */
+    private static final int SMALL_BYTES_MAX = 64 << 10;
+
+    private final DurableEntries entries;
+    private final BackupLog.Writer writer;
+    private final long firstIndex;
+    private final long revision;
+
+    /** The next entry. */
+    private long index;
+
+    private long sentBytes;
+    private long memoryBytes;
+    private boolean awaitsMemory;
+    private boolean ended;
+
+    LogBody(DurableEntries entries, BackupLog.Head head, long revision) {
+        this.entries = entries;
+        this.writer = new BackupLog.Writer(head);
+        this.firstIndex = head.index() + 1;
+        this.index = firstIndex;
+        this.revision = revision;
+    }
+
+    @Override
+    public boolean fill(ByteBuffer out) {
+        // The head waits for the first entry, so that a failure of that entry still becomes an error answer.
+        while ((index == firstIndex && !ended) || writer.drain(out)) {
+            if (ended) {
+                return true;
+            }
+            try {
+                addNext();
+            } catch (IOException e) {
+                if (index == firstIndex) {
+                    throw Failures.of("cannot read entry " + index + " of the log", e);
+                }
+                end();
+            }
+            if (awaitsMemory) {
+                return false;
+            }
+        }
+        return false;
+    }
+
+    private void addNext() throws IOException {
+        boolean granted = awaitsMemory;
+        awaitsMemory = false;
+        if (index > entries.lastIndex() || sentBytes >= DurableEntries.ANSWER_BYTES) {
+            end();
+            return;
+        }
+        int bytes = entries.sizeBytes(index);
+        memoryBytes = bytes > SMALL_BYTES_MAX ? 2L * bytes : 0;
+        if (memoryBytes > 0 && !granted) {
+            awaitsMemory = true;
+            return;
+        }
+        LogEntry entry = entries.entry(index);
+        if (entry != null) {
+            writer.add(new BackupLog.Entry(
+                    entry.type().code(), entry.term(), entry.timeMicros(), entry.firstRevision(), entry.payload()));
+            sentBytes += bytes;
+            index++;
+        } else if (index == firstIndex) {
+            throw ArchiveLog.compacted(index);
+        } else {
+            end();
+        }
+    }
+
+    private void end() {
+        writer.end(index > entries.lastIndex());
+        ended = true;
+    }
+
+    @Override
+    public long revision() {
+        return revision;
+    }
+
+    @Override
+    public long memoryBytes() {
+        return memoryBytes;
+    }
+
+    @Override
+    public boolean awaitsMemory() {
+        return awaitsMemory;
+    }
+}
