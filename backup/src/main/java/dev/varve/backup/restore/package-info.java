@@ -2,10 +2,6 @@
  * Makes a new store from a repository, or reads the keys that a repository had at some moment. It never writes to the
  * repository.
  *
- * <pre>{@code
- * RestoreResult result = Restore.run(repository, environment, directory, Moment.parse("2026-12-23T10:00:00Z"));
- * }</pre>
- *
  * <p>{@code RestorePlan} chooses the backup and the archived entries. {@code ReplayedStore} downloads and applies them.
  * {@link dev.varve.backup.restore.Restore} then turns the result into a store of its own, and
  * {@link dev.varve.backup.restore.RestoredKeys} only reads it. Each object is used by one thread.

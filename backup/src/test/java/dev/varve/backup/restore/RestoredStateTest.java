@@ -1,0 +1,257 @@
+package dev.varve.backup.restore;
+
+import static dev.varve.backup.restore.ArchivedStore.bytes;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMinutes;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.restore.ArchivedStore.Restored;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserRow;
+import dev.varve.storage.Durability;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.engine.ClusterTime;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.testkit.CheckedStore;
+import dev.varve.testkit.SimulatedEnvironment;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** What a restore does with system rows, users and deadlines. */
+@Timeout(300)
+class RestoredStateTest {
+
+    private static final byte[] REQUEST = {1, 0, 0, 0, 9, 1, 'r'};
+    private static final byte[] NOTHING = {};
+
+    private final ArchivedStore source = new ArchivedStore();
+
+    RestoredStateTest() throws IOException {}
+
+    @AfterEach
+    void close() {
+        source.close();
+    }
+
+    private Restored restore(DeadlinePolicy policy) throws IOException {
+        return source.restore(source.newMachine(), new RestoreOptions(Moment.LATEST, policy, false));
+    }
+
+    @Test
+    void nodesAndAddressesGoWhileRequestsUsersAndUnknownRowsStay() throws IOException {
+        byte[] unknown = {100, 1};
+        source.putRow(new byte[] {2, 'a'}, new byte[] {1});
+        source.putRow(UserRow.key(User.ANONYMOUS), NOTHING);
+        source.putRow(unknown, NOTHING);
+        source.start();
+        source.putRow(new byte[] {2, 'b'}, new byte[] {3});
+        source.putRow(new byte[] {7}, bytes("a=a:7080"));
+        source.putRow(REQUEST, new byte[] {1});
+        source.putRow(UserRow.key("app"), NOTHING);
+        source.archive();
+
+        try (Restored restored = source.restore(Moment.LATEST)) {
+            assertThat(restored.rows())
+                    .containsExactly(REQUEST, UserRow.key(User.ANONYMOUS), UserRow.key("app"), unknown);
+            assertThat(restored.result().users()).isEqualTo(1);
+            assertThat(restored.store().incarnation())
+                    .isEqualTo(restored.result().incarnation())
+                    .isNotEqualTo(source.store.incarnation());
+            assertThat(restored.store().revision()).isEqualTo(source.store.revision() + 1);
+        }
+        RestoreOptions dropUsers = new RestoreOptions(Moment.LATEST, DeadlinePolicy.KEEP, true);
+        try (Restored restored = source.restore(source.newMachine(), dropUsers)) {
+            assertThat(restored.rows()).containsExactly(REQUEST, unknown);
+        }
+    }
+
+    @Test
+    void theLevelIsThatOfTheMoment() throws IOException {
+        source.start();
+        long before = source.put("a", "");
+        long after = source.write(ClusterLevel.row(ClusterLevel.TRANSACTIONS));
+        source.archive();
+        try (Restored old = source.restore(source.revision(before));
+                Restored raised = source.restore(source.revision(after))) {
+            assertThat(old.store().state().clusterLevel()).isZero();
+            assertThat(raised.store().state().clusterLevel()).isEqualTo(ClusterLevel.TRANSACTIONS);
+        }
+    }
+
+    @Test
+    void usersThatChangeAfterTheMomentAreNamedAlsoInsideItsEntry() throws IOException {
+        source.start();
+        source.putRow(UserRow.key("earlier"), NOTHING);
+        long last = source.write(new FrameEncoder(0)
+                .add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key("then"), NOTHING)
+                .add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key("next"), NOTHING));
+        source.archive();
+        source.pass(ofMinutes(1));
+        source.write(new FrameEncoder(0).add(FrameKind.DELETE, true, Frames.SYSTEM, UserRow.key("gone"), NOTHING));
+        source.archive();
+
+        try (Restored restored = source.restore(source.revision(last - 1))) {
+            RestoredMoment moment = restored.result().moment();
+            assertThat(LaterUsers.find(source.repository(), moment, ProgressListener.NONE))
+                    .isEqualTo(new LaterUsers(List.of("gone", "next"), true));
+
+            source.pass(ofMinutes(1));
+            source.put("not archived", "");
+            source.backUp();
+            assertThat(LaterUsers.find(source.repository(), moment, ProgressListener.NONE))
+                    .isEqualTo(new LaterUsers(List.of("gone", "next"), false));
+        }
+    }
+
+    /** The archive ends ten minutes after these writes, and the restore runs a day after its end. */
+    private void writeKeysWithDeadlines() throws IOException {
+        source.putFor("hour", ofHours(1));
+        source.start();
+        source.putFor("week", ofDays(7));
+        source.putFor("overdue", ofMinutes(1));
+        source.putFor("plain", ofHours(1));
+        source.put("plain", "its row is stale");
+        source.putFor("deleted", ofHours(1));
+        source.store.delete(bytes("deleted"));
+        // This stale row is the one that the key gets when it is extended.
+        long week = source.store.keyVersion(bytes("week")).deadlineMicros();
+        source.putRow(DeadlineRow.of(week + ofDays(1).toNanos() / 1_000, bytes("week")), NOTHING);
+        source.store.write(new WriteBatch().put(bytes("rowless"), NOTHING, 1), Durability.LEADER);
+        source.pass(ofMinutes(10));
+        source.archive();
+        source.pass(ofDays(1));
+    }
+
+    private static @Nullable Duration left(Restored restored, String key) throws IOException {
+        long deadline = restored.store().keyVersion(bytes(key)).deadlineMicros();
+        assertThat(restored.rows()).contains(DeadlineRow.of(deadline, bytes(key)));
+        assertThat(restored.store().get(bytes(key))).isEqualTo(bytes(key.repeat(100)));
+        return rounded(
+                Duration.of(deadline - restored.store().state().log().clock().micros(), ChronoUnit.MICROS));
+    }
+
+    /** The simulated clock advances a little whenever a thread reads it. */
+    private static @Nullable Duration rounded(@Nullable Duration time) {
+        return time == null ? null : ofMinutes(Math.round(time.toSeconds() / 60.0));
+    }
+
+    @Test
+    void keepDeletesTheKeysWhoseTimeHasPassed() throws IOException {
+        writeKeysWithDeadlines();
+        try (Restored restored = restore(DeadlinePolicy.KEEP)) {
+            assertThat(restored.keys()).containsExactly("plain", "rowless", "week");
+            assertThat(restored.result().deletedKeys()).isEqualTo(1);
+            assertThat(restored.result().expiringKeys()).isEqualTo(1);
+            assertThat(left(restored, "week")).isEqualTo(ofDays(6).minusMinutes(10));
+        }
+    }
+
+    @Test
+    void extendGivesEachKeyTheTimeThatItHadLeft() throws IOException {
+        writeKeysWithDeadlines();
+        try (Restored restored = restore(DeadlinePolicy.EXTEND)) {
+            assertThat(restored.keys()).containsExactly("hour", "plain", "rowless", "week");
+            assertThat(restored.result().deletedKeys()).isZero();
+            assertThat(restored.result().expiringKeys()).isEqualTo(2);
+            assertThat(left(restored, "hour")).isEqualTo(ofMinutes(50));
+            assertThat(left(restored, "week")).isEqualTo(ofDays(7).minusMinutes(10));
+            assertThat(restored.rows()).filteredOn(row -> row[0] == 4).hasSize(2);
+        }
+    }
+
+    @Test
+    void dropDeletesEveryKeyThatWouldExpire() throws IOException {
+        writeKeysWithDeadlines();
+        try (Restored restored = restore(DeadlinePolicy.DROP)) {
+            assertThat(restored.keys()).containsExactly("plain", "rowless");
+            assertThat(restored.result().deletedKeys()).isEqualTo(2);
+            assertThat(restored.rows()).noneMatch(row -> row[0] == 4);
+        }
+    }
+
+    @Test
+    void theTimeUntilTheRestoreDoesNotAgeRememberedRequests() throws IOException {
+        writeKeysWithDeadlines();
+        long then = source.store.state().log().state().timeMicros();
+        try (Restored restored = restore(DeadlinePolicy.KEEP)) {
+            assertThat(restored.store().state().log().clock().steadyMicros()).isBetween(then, then + 60_000_000);
+        }
+    }
+
+    @Test
+    void timesAndDeadlinesAreRightWithClusterTimeTwoHoursAhead() throws IOException {
+        ClusterTime.jumpFirst(source.store.state(), Times.micros(source.now().plus(ofHours(2))));
+        source.putFor("short", ofHours(1));
+        source.start();
+        source.pass(ofMinutes(1));
+        source.putFor("long", ofHours(4));
+        Instant between = source.now().plusSeconds(30);
+        source.pass(ofMinutes(1));
+        source.put("later", "");
+        source.archive();
+        source.pass(ofMinutes(89));
+
+        try (Restored restored = source.restore(new Moment.AtTime(between))) {
+            assertThat(restored.keys()).containsExactly("long");
+            assertThat(restored.result().moment().time()).isBetween(between.minusSeconds(40), between);
+            assertThat(left(restored, "long")).isEqualTo(ofMinutes(150));
+        }
+    }
+
+    @Test
+    void manyKeysWithDeadlinesAreChangedInSeveralWrites() throws IOException {
+        for (int i = 0; i < 600; i++) {
+            source.putFor("key-%04d".formatted(i), ofHours(1));
+        }
+        source.start();
+        source.pass(ofDays(1));
+        try (Restored restored = restore(DeadlinePolicy.EXTEND)) {
+            assertThat(restored.result().expiringKeys()).isEqualTo(600);
+            assertThat(restored.store().revision()).isGreaterThan(602);
+            assertThat(left(restored, "key-0000")).isEqualTo(ofHours(1));
+            assertThat(left(restored, "key-0599")).isEqualTo(ofHours(1));
+        }
+    }
+
+    @Test
+    void keysToPutBackHaveTheTimeThatThePolicyGives() throws IOException {
+        writeKeysWithDeadlines();
+        assertThat(read(DeadlinePolicy.KEEP, ""))
+                .containsExactly("hour PT-23H-10M", "plain null", "rowless null", "week PT143H50M");
+        assertThat(read(DeadlinePolicy.EXTEND, "h")).containsExactly("hour PT50M");
+        assertThat(read(DeadlinePolicy.DROP, "week")).containsExactly("week PT0S");
+    }
+
+    private List<String> read(DeadlinePolicy policy, String prefix) throws IOException {
+        List<String> found = new ArrayList<>();
+        SimulatedEnvironment target = source.newMachine();
+        try (RestoredKeys keys = RestoredKeys.open(
+                source.repository(),
+                target.environment(),
+                ArchivedStore.DATA,
+                new RestoreOptions(Moment.LATEST, policy, false),
+                bytes(prefix),
+                ProgressListener.NONE)) {
+            for (RestoredKey key = keys.next(); key != null; key = keys.next()) {
+                found.add(new String(key.key(), UTF_8) + " " + rounded(keys.timeLeft(key)));
+            }
+        }
+        CheckedStore.checkOpenFiles(target);
+        return found;
+    }
+}
