@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Deletes keys, durably, one after the other, or all keys with a prefix at once.",
             "Before it deletes a prefix, it shows some of the keys and asks. End a prefix with a separator: 'test/',"
-                    + " not 'test', which also stands for 'test2'.",
+                    + " not 'test', which also matches 'test2'.",
             "Exit code 3: at least one key did not exist. The others are deleted."
         })
 final class DeleteCommand implements Callable<Integer> {

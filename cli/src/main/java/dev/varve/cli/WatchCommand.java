@@ -66,9 +66,8 @@ final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--after",
             paramLabel = "REVISION",
-            description =
-                    "Print only the changes behind this revision, such as that of the last line of an earlier run;"
-                            + " 'now' for those to come.")
+            description = "Print only the changes after this revision, such as that of the last line of an earlier run;"
+                    + " 'now' for future changes.")
     private @Nullable String after;
 
     /** Everything up to this revision was printed; null before the entries. */

@@ -237,6 +237,6 @@ class ServerCommandsTest {
         store("a");
         assertThat(varve("put", "b", "2", "--ttl", "5h")).isEqualTo(ExitCode.OK);
         assertThat(varve("export", directory.resolve("out") + "/")).isEqualTo(ExitCode.OK);
-        assertThat(shell.err()).contains("\n1 of these keys end");
+        assertThat(shell.err()).contains("\n1 of these keys expire");
     }
 }

@@ -112,7 +112,7 @@ public final class AsyncVarveClient {
      * the watch has started. If it cannot start within the time for retries, it fails. To be sure of the writes of
      * other clients too, wait for {@link #watch(byte[], String)}.
      *
-     * @param after the revision behind which the watch starts, or null to start now
+     * @param after the revision after which the watch starts, or null to start now
      * @return fails when the watch does, for example with a {@link PositionLostException}. Cancel it to end the watch
      */
     public CompletableFuture<@Nullable Void> watch(

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key the key, at least one byte
  * @param value the value, possibly empty
- * @param ttl the time after which the key ends; null if it does not end, or if this is not known
+ * @param ttl the time after which the key expires; null if it does not expire, or if this is not known
  * @param revision identifies the write that stored the value, for the condition of a later write; null if it is not
  *     known, as in a range
  */
@@ -23,7 +23,7 @@ public record Entry(
         this(key, value, ttl, null);
     }
 
-    /** An entry whose key does not end. */
+    /** An entry whose key does not expire. */
     public Entry(byte[] key, byte[] value) {
         this(key, value, null, null);
     }

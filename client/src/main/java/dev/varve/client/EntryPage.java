@@ -8,6 +8,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param entries the entries, in the order of the range
  * @param next continues the range, given to {@link RangeQuery#withAfter}; null if the range has no more entries
- * @param revision the revision of the state that the page shows, behind which a watch can start
+ * @param revision the revision of the state that the page shows, after which a watch can start
  */
 public record EntryPage(List<Entry> entries, byte @Nullable [] next, String revision) {}

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How a value is stored.
  *
- * @param ttl the time after which the key ends; null if it does not end
+ * @param ttl the time after which the key expires; null if it does not expire
  * @param ifMatch stores the value only if this revision last wrote the key, or, for {@code *}, if the key exists; null
  *     for no such condition
  * @param ifAbsent stores the value only if the key does not exist
@@ -23,7 +23,7 @@ public record PutOptions(@Nullable Duration ttl, @Nullable String ifMatch, boole
         }
     }
 
-    /** Returns options for a key that does not end, without a condition. */
+    /** Returns options for a key that does not expire, without a condition. */
     public static PutOptions defaults() {
         return DEFAULTS;
     }
@@ -38,7 +38,7 @@ public record PutOptions(@Nullable Duration ttl, @Nullable String ifMatch, boole
         return new PutOptions(null, requireNonNull(revision, "revision"), false);
     }
 
-    /** Returns these options with another time after which the key ends. */
+    /** Returns these options with another time after which the key expires. */
     public PutOptions withTtl(@Nullable Duration time) {
         return new PutOptions(time, ifMatch, ifAbsent);
     }

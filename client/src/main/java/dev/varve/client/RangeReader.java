@@ -124,7 +124,7 @@ public final class RangeReader implements AutoCloseable {
         return lastKey;
     }
 
-    /** Returns the revision of the state that the range shows, behind which a watch can begin. */
+    /** Returns the revision of the state that the range shows, after which a watch can begin. */
     public String revision() {
         return revision;
     }
@@ -136,7 +136,7 @@ public final class RangeReader implements AutoCloseable {
     }
 
     private InterruptedAnswerException interrupted(@Nullable Exception cause) {
-        String where = lastKey == null ? "before the first entry" : "behind the key " + Keys.show(lastKey);
+        String where = lastKey == null ? "before the first entry" : "after the key " + Keys.show(lastKey);
         String why = cause == null
                 ? "it is not a complete list of entries"
                 : cause instanceof JacksonException json ? json.getOriginalMessage() : cause.getMessage();

@@ -108,7 +108,7 @@ public final class VarveClient implements AutoCloseable {
     }
 
     /**
-     * Stores a value that ends, or under a condition. It is durable when this method returns.
+     * Stores a value that expires, or under a condition. It is durable when this method returns.
      *
      * @return the revision of the key
      * @throws ConditionFailedException if the condition does not hold
@@ -222,7 +222,7 @@ public final class VarveClient implements AutoCloseable {
     }
 
     /**
-     * Like {@link #range(RangeQuery)}, but the entries also have the time after which their keys end, and the range can
+     * Like {@link #range(RangeQuery)}, but the entries also have the time until their keys expire, and the range can
      * be in descending order or without values. A server of an older version ignores that, except for the order.
      */
     public RangeReader entries(RangeQuery range) {
@@ -235,7 +235,7 @@ public final class VarveClient implements AutoCloseable {
     }
 
     /**
-     * Reads a range into memory. For one that may be long, set {@link RangeQuery#withLimit}, and continue behind the
+     * Reads a range into memory. For one that may be long, set {@link RangeQuery#withLimit}, and continue after the
      * page with {@link EntryPage#next}. Each page is from a state of its own.
      */
     public EntryPage list(RangeQuery range) {
@@ -289,8 +289,8 @@ public final class VarveClient implements AutoCloseable {
      * Follows the changes of the keys with a prefix. Returns when a server has begun to report them. Close the watch.
      *
      * @param prefix an empty one means all keys
-     * @param after the revision behind which the watch starts, such as that of a range; null to start now
-     * @throws PositionLostException if the changes behind this revision are lost
+     * @param after the revision after which the watch starts, such as that of a range; null to start now
+     * @throws PositionLostException if the changes after this revision are lost
      */
     public Watch watch(byte[] prefix, @Nullable String after) {
         return new Watch(transport, prefix, after).start();

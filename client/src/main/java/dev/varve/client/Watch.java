@@ -90,7 +90,7 @@ public final class Watch implements AutoCloseable {
      * Waits for the next write and returns it, or null after the watch was closed. While all servers are away, it waits
      * for them.
      *
-     * @throws PositionLostException if the changes behind {@link #revision} are lost. Read the keys again, and start
+     * @throws PositionLostException if the changes after {@link #revision} are lost. Read the keys again, and start
      *     another watch from the revision of that read
      * @throws RefusedException if the user may not read the keys any more
      * @throws UnreachableException if the client is closed
@@ -106,7 +106,7 @@ public final class Watch implements AutoCloseable {
         return null;
     }
 
-    /** Returns the revision up to which everything was reported. Another watch can continue behind it. */
+    /** Returns the revision up to which everything was reported. Another watch can continue after it. */
     public String revision() {
         String at = revision;
         return at == null ? "" : at;

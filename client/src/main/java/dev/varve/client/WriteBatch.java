@@ -57,7 +57,7 @@ public final class WriteBatch {
         return put(key, value, null);
     }
 
-    /** Stores a value. The key ends after the given time; null if it does not end. */
+    /** Stores a value. The key expires after the given time; null if it does not expire. */
     public WriteBatch put(byte[] key, byte[] value, @Nullable Duration ttl) {
         requireNonNull(value, "value");
         return change("put", key, json -> {

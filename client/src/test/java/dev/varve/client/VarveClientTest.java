@@ -452,7 +452,7 @@ class VarveClientTest {
             assertThat(range.next()).isNotNull();
             assertThatThrownBy(range::next)
                     .isInstanceOf(InterruptedAnswerException.class)
-                    .hasMessageContaining("behind the key 'a'")
+                    .hasMessageContaining("after the key 'a'")
                     .hasMessageContaining("no more data for 200 ms");
             assertThat(range.lastKey()).isEqualTo(new byte[] {'a'});
         }

@@ -10,8 +10,14 @@ import com.tngtech.archunit.lang.ArchRule;
 import dev.varve.server.http.offences.StoreReader;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -38,6 +44,19 @@ class ArchitectureTest {
         assertThat(PRODUCT)
                 .extracting(ArchitectureTest::module)
                 .contains("storage", "protocol", "replication", "service", "server", "client", "cli", "testkit");
+    }
+
+    @Test
+    void theGraphInContributingIsThatOfTheRules() throws IOException {
+        Map<String, List<String>> shown = Pattern.compile("(?m)^(\\w+) +-> ?(.*)$")
+                .matcher(Files.readString(Path.of("../CONTRIBUTING.md")))
+                .results()
+                .collect(Collectors.toMap(
+                        line -> line.group(1),
+                        line -> line.group(2).isEmpty()
+                                ? List.of()
+                                : List.of(line.group(2).split(", "))));
+        assertThat(shown).isEqualTo(Rules.MODULES);
     }
 
     @ParameterizedTest

@@ -21,7 +21,7 @@ import java.util.Map;
 /** The rules, by name. Each one is checked against the real classes, and against classes that break it. */
 final class Rules {
     /** Each module with the modules of this project that it may use. */
-    private static final Map<String, List<String>> MODULES = Map.ofEntries(
+    static final Map<String, List<String>> MODULES = Map.ofEntries(
             Map.entry("storage", List.of()),
             Map.entry("protocol", List.of()),
             Map.entry("commands", List.of("storage")),

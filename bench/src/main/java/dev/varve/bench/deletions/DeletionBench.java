@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
         name = "bench/deletions",
         mixinStandardHelpOptions = true,
         description = {
-            "Starts 'varve server', stores many keys, and measures how they end:",
+            "Starts 'varve server', stores many keys, and measures how they are removed:",
             "  expire  at their deadlines, all within 40 s: how late, and how slow other puts are meanwhile;",
             "  prefix  by the deletion of their prefix: how long that takes, and when the disk space is free.",
             "Fails if a target is missed."
@@ -35,13 +35,13 @@ public final class DeletionBench implements Callable<Integer> {
 
     private final Console console;
 
-    /** What ends the keys. */
+    /** How the keys are removed. */
     private enum Way {
         expire,
         prefix
     }
 
-    @Parameters(paramLabel = "expire|prefix", description = "What ends the keys.")
+    @Parameters(paramLabel = "expire|prefix", description = "How the keys are removed.")
     private Way way = Way.expire;
 
     @Option(

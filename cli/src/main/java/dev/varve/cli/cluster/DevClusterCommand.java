@@ -120,7 +120,7 @@ public final class DevClusterCommand implements Callable<Integer> {
                 console.println("redis   " + addresses(respPort));
             }
             console.println("try     curl -X PUT \"http://" + HOST + (httpPort + nodes - 1)
-                    + "/put?key=myKey\" -d \"myValue\"");
+                    + "/v1/key?key=myKey\" -d \"myValue\"");
             console.out().flush();
             stop.await();
         } finally {

@@ -30,7 +30,7 @@ import tools.jackson.core.ObjectWriteContext;
         name = "verify",
         description = {
             "Verifies all files of a store that no server has open.",
-            "This covers every checksum, the order of the log, and the value behind each pointer. Nothing"
+            "This covers every checksum, the order of the log, and the value that each pointer names. Nothing"
                     + " is changed. -o raw prints only the damaged places.",
             "Exit code 1: the store is damaged. Each place is named by file and offset."
         })

@@ -41,7 +41,7 @@ final class Banner {
     /** A command that works on this machine as it is. */
     private static String command(VarveServer server, String url) {
         if (!server.needsSecret()) {
-            return "curl -X PUT \"" + url + "/put?key=myKey\" -d \"myValue\"";
+            return "curl -X PUT \"" + url + "/v1/key?key=myKey\" -d \"myValue\"";
         }
         return "varve user " + (server.needsFirstUser() ? "add ann --admin" : "list") + " --data "
                 + quoted(data(server));

@@ -160,7 +160,7 @@ record CsvLayout(
         String delimiter = sample.delimiter() == '\t' ? "tabs" : "'" + sample.delimiter() + "'";
         String remark = "Columns, separated by " + delimiter
                 + ": " + String.join(", ", meanings) + "."
-                + (sample.hasBlanks() ? " Blanks behind " + delimiter + " are dropped." : "")
+                + (sample.hasBlanks() ? " Blanks after " + delimiter + " are dropped." : "")
                 + (others.isEmpty() ? "" : " Not imported: " + show(others) + ".")
                 + (headerAt < 0 ? " The first line is an entry: " + show(first) + ". --header leaves it out." : "");
         int width = headerAt < 0 ? sample.width() : first.size();

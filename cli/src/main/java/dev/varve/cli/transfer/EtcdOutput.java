@@ -111,7 +111,8 @@ final class EtcdOutput {
     List<String> findings() {
         List<String> findings = new ArrayList<>();
         if (withLease > 0) {
-            findings.add(withLease + " keys have a lease in etcd. Import does not keep it: here they do not end.");
+            findings.add(
+                    withLease + " keys have a lease in etcd. Import does not keep it: they do not expire in Varve.");
         }
         if (entries < total) {
             findings.add("This is only a part: " + entries + " of " + total + " keys. Repeat etcdctl without --limit.");

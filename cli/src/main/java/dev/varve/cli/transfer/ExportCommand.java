@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
             "In a directory or zip file, the path of a file is its key. Keys that are not safe paths"
                     + " (absolute, with '..', not UTF-8 in a zip file, or 'app/db' beside 'app') are skipped and"
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",
-            "NDJSON and CSV also keep the time after which a key ends (\"ttl\"). A directory or zip file does not."
+            "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not."
         })
 public final class ExportCommand implements Callable<Integer> {
 
@@ -198,8 +198,8 @@ public final class ExportCommand implements Callable<Integer> {
                                         + " snapshots of the store, because the server was away"));
         if (exporter.withoutTtl() > 0) {
             console.say(exporter.withoutTtl()
-                    + " of these keys end after a time. Only NDJSON and CSV keep this time, so after an"
-                    + " import they stay.");
+                    + " of these keys expire. Only NDJSON and CSV keep the expiry, so these keys will not"
+                    + " expire after an import.");
         }
     }
 }

@@ -30,10 +30,10 @@ import picocli.CommandLine.Option;
         name = "import",
         description = {
             "Stores the entries of a JSON or CSV file, or the files of a directory or zip file.",
-            "An entry is {\"key\":..,\"value\":..}, or has key64 and value64 in base64. Entries stand one"
-                    + " after another, or in an array. In CSV, these names are those of columns. The key of a file is"
+            "An entry is {\"key\":..,\"value\":..}, or has key64 and value64 in base64. Entries follow"
+                    + " each other, or are in an array. In CSV, the columns have these names. The key of a file is"
                     + " its path.",
-            "A key with a \"ttl\", such as \"30s\", ends after this time.",
+            "A key with a \"ttl\", such as \"30s\", expires after this time.",
             "To continue an interrupted import, repeat the command. A journal records what the server has"
                     + " acknowledged."
         })

@@ -261,7 +261,7 @@ final class Importer {
                 } else if (entries.size() == 1) {
                     Item item = entries.getFirst().item();
                     String why = item.ttl() != null && e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())
-                            ? "Its version has no keys that end. Upgrade it, or remove the member \"ttl\"."
+                            ? "This server is too old for \"ttl\". Upgrade it, or remove that member."
                             : e.getMessage();
                     refuse(item, "The server refused " + Keys.show(item.key()) + ": " + why, e);
                     return;

@@ -79,7 +79,7 @@ class ServeProcessTest {
         }
         assertThat(lines).hasSize(5);
         assertThat(lines.get(4))
-                .matches("try     curl -X PUT \"http://127.0.0.1:\\d+/put\\?key=myKey\" -d \"myValue\"");
+                .matches("try     curl -X PUT \"http://127.0.0.1:\\d+/v1/key\\?key=myKey\" -d \"myValue\"");
         return lines.get(3).substring("http    ".length());
     }
 

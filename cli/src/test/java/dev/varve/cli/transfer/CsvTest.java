@@ -165,7 +165,7 @@ class CsvTest {
     void blanksAreDroppedOrKeptAndImportSaysWhich() throws IOException {
         assertThat(imported("key, value\nprice, 35\ncolours, \" red, green\"\n"))
                 .isEqualTo("colours= red, green price=35");
-        assertThat(shell.err()).contains("Blanks behind ',' are dropped.");
+        assertThat(shell.err()).contains("Blanks after ',' are dropped.");
         assertThat(imported("a,1\nb, 2\nc ,3\nd,\" 4\"\n")).isEqualTo("a=1 b= 2 c =3 d= 4");
         assertThat(shell.err()).contains("In 2 rows, the key or value begins or ends with a blank", "line 2");
         assertThat(imported("a,\" 1\"\nb,2\n")).isEqualTo("a= 1 b=2");

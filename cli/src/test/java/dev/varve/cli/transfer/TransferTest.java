@@ -306,7 +306,7 @@ class TransferTest {
         shell.input(
                 "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2\",\"ttl\":\"1h\"}\n".getBytes(UTF_8));
         assertThat(varve("import", "-", "--keep-going")).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("'b': Its version has no keys that end.");
+        assertThat(shell.err()).contains("'b': This server is too old for \"ttl\".");
         assertThat(stored()).containsOnlyKeys("a");
     }
 
