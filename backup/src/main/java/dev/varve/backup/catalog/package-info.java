@@ -1,15 +1,9 @@
 /**
  * Finds out what a repository can restore. This package only reads.
  *
- * <pre>{@code
- * Catalog catalog = Catalog.read(OpenRepository.open(repository, null));
- * Period period = catalog.periods().getLast();
- * Backup backup = period.backups().getLast();
- * EntryStream entries = catalog.entries(period, backup.checkpoint().index());
- * for (ArchivedEntry entry = entries.next(); entry != null; entry = entries.next()) {
- *     ...
- * }
- * }</pre>
+ * <p>{@link dev.varve.backup.catalog.Catalog} joins backups and pieces to periods. A restore chooses a
+ * {@link dev.varve.backup.catalog.Period} and one of its backups, and then reads the entries after that backup from an
+ * {@link dev.varve.backup.catalog.EntryStream}.
  */
 @NullMarked
 package dev.varve.backup.catalog;

@@ -88,6 +88,7 @@ final class RepositoryLock implements AutoCloseable {
 
     private boolean isFree() throws IOException {
         List<Repository.Listed> locks = repository.list(Repository.LOCKS);
+        keep(); // After a long stall, another command may have deleted this lock as void.
         acquired = locks.stream()
                 .filter(lock -> lock.name().equals(name))
                 .findAny()

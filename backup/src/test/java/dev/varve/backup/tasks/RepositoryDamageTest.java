@@ -1,0 +1,187 @@
+package dev.varve.backup.tasks;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.PieceStream;
+import dev.varve.backup.catalog.StoredPiece;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.PieceName;
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.DirectoryRepository;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.BackupStatus;
+import dev.varve.storage.io.Environment;
+import dev.varve.testkit.SimulatedDisk;
+import dev.varve.testkit.SimulatedFileSystem;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** What verify, prune and the next backup do with damaged and missing objects. */
+class RepositoryDamageTest {
+
+    private final Scene scene;
+    private final BackupRun run;
+    private final List<Backup> backups;
+    private final List<PieceName> pieces = new ArrayList<>();
+
+    /** Makes a backup, three pieces, a backup, and two pieces. */
+    RepositoryDamageTest() throws IOException {
+        scene = new Scene(1);
+        scene.server.write(20);
+        run = scene.startRun();
+        scene.archive(run, 2, 5);
+        scene.server.store.compact();
+        scene.clock.advance(Duration.ofDays(1));
+        scene.archive(run, 3, 5);
+        Catalog catalog = scene.catalog();
+        backups = catalog.backups();
+        PieceStream stream = catalog.pieces(
+                catalog.periods().getFirst(), backups.getFirst().checkpoint().index());
+        for (StoredPiece piece = stream.next(); piece != null; piece = stream.next()) {
+            pieces.add(piece.name());
+        }
+    }
+
+    @AfterEach
+    void close() {
+        scene.close();
+    }
+
+    private String newestTable() throws IOException {
+        return scene.open()
+                .description(backups.getLast().name())
+                .files()
+                .getLast()
+                .object();
+    }
+
+    @Test
+    void aMissingPieceSpoilsTheTimeUntilTheNextBackup() throws IOException {
+        scene.repository.delete(pieces.get(1).object());
+        Verification.Result result = scene.verify();
+        assertThat(result.damage())
+                .singleElement()
+                .asString()
+                .contains("/" + pieces.get(1).firstIndex() + "-" + pieces.get(1).lastIndex() + "-* is missing");
+        assertThat(result.lost())
+                .containsExactly(new BackupStatus.Span(
+                        pieces.get(0).until(), backups.get(1).time()));
+        assertThat(result.spoiled()).isEmpty();
+        assertThat(result.periods()).hasSize(2);
+        scene.assertRestoresLatest();
+    }
+
+    @Test
+    void aDamagedPieceAtABackupDoesNotHideWhatFollows() throws IOException {
+        scene.flipBit(pieces.get(2).object(), 300);
+        assertThat(scene.verify().lost())
+                .containsExactly(new BackupStatus.Span(
+                        pieces.get(1).until(), backups.get(1).time()));
+        scene.assertRestoresLatest();
+    }
+
+    @Test
+    void aDamagedLastPieceMakesTheNextRunBeginAtANewBackup() throws IOException {
+        scene.flipBit(pieces.getLast().object(), 300);
+        scene.archive(scene.startRun(), 1, 2);
+        scene.assertRestoresLatest();
+    }
+
+    @Test
+    void aDamagedFileIsCopiedAgainOnceItIsDeleted() throws IOException {
+        String object = newestTable();
+        scene.flipBit(object, 300);
+        Verification.Result result = scene.verify();
+        assertThat(result.spoiled()).containsExactly(backups.getLast().name());
+        assertThat(result.lost()).as("the older backup and the log cover it").isEmpty();
+
+        scene.repository.delete(object);
+        assertThat(scene.verify().damage()).singleElement().matches(DamagedObjectException::isMissing);
+        var _ = scene.create();
+        assertThat(scene.verify().damage()).isEmpty();
+    }
+
+    @Test
+    void aPruneKeepsAnOlderBackupInPlaceOfAnIncompleteOne() throws IOException {
+        scene.repository.delete(newestTable());
+        scene.clock.advance(Duration.ofHours(2));
+        assertThat(Prune.delete(scene.open(), Duration.ofHours(1), scene.context())
+                        .kept())
+                .isEqualTo(backups);
+    }
+
+    @Test
+    void aPruneDeletesADamagedDescriptionOnlyIfItIsOld() throws IOException {
+        scene.clock.advance(Duration.ofHours(2));
+        scene.flipBit(backups.getLast().name().object(), 300);
+        Map<String, Long> before = scene.objects();
+        assertThatThrownBy(() -> Prune.delete(scene.open(), Duration.ofHours(1), scene.context()))
+                .hasMessageContaining("Nothing was deleted");
+        assertThat(scene.objects()).isEqualTo(before);
+
+        scene.flipBit(backups.getLast().name().object(), 300);
+        scene.flipBit(backups.getFirst().name().object(), 300);
+        assertThat(Prune.delete(scene.open(), Duration.ofHours(1), scene.context())
+                        .backups())
+                .containsExactly(backups.getFirst().name());
+        scene.assertRestoresLatest();
+    }
+
+    @Test
+    void aPruneWithAClockFarAheadGoesByTheRepositorysClock() throws IOException {
+        Environment own = scene.context().environment();
+        InstantSource ahead = InstantSource.offset(scene.clock, Duration.ofDays(400));
+        TaskContext context = new TaskContext(
+                new Environment(own.files(), own.ticker(), ahead, own.random()), Pause.REAL, ProgressListener.NONE);
+        assertThat(Prune.delete(scene.open(), Duration.ofDays(30), context).isEmpty())
+                .isTrue();
+    }
+
+    @Test
+    void aRefusedDeleteIsAnErrorAndDeletesNoFile() throws IOException {
+        scene.clock.advance(Duration.ofHours(2));
+        Map<String, Long> before = scene.objects();
+        Repository refusing = scene.repository.watchedBy(call -> {
+            if (call.startsWith("delete backups/")) {
+                throw new BackupException("The bucket refuses.");
+            }
+        });
+        assertThatThrownBy(() -> Prune.delete(scene.open(refusing), Duration.ofHours(1), scene.context()))
+                .hasMessage("The bucket refuses.");
+        assertThat(scene.objects()).isEqualTo(before);
+    }
+
+    @Test
+    void aPruneAtAnyPointOfAVerificationIsNoDamage() throws IOException {
+        scene.clock.advance(Duration.ofHours(2));
+        SimulatedDisk disk = scene.machine.files().disk();
+        for (int call = 1; call < 45; call++) {
+            Environment copy =
+                    scene.machine.with(new SimulatedFileSystem(disk.copy())).environment();
+            WatchedRepository repository =
+                    new WatchedRepository(new DirectoryRepository(copy, Scene.REPOSITORY), scene.clock);
+            AtomicInteger left = new AtomicInteger(call);
+            OpenRepository reading = scene.open(repository.watchedBy(next -> {
+                if (left.decrementAndGet() == 0) {
+                    var _ = Prune.delete(scene.open(repository), Duration.ofHours(1), scene.context());
+                }
+            }));
+            assertThat(Verification.verify(reading, ProgressListener.NONE).damage())
+                    .as("call %d", call)
+                    .isEmpty();
+        }
+    }
+}
