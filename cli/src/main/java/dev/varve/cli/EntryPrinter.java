@@ -4,9 +4,7 @@ import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
@@ -188,9 +186,9 @@ abstract class EntryPrinter {
         @Override
         void print(Entry entry) throws IOException {
             Row row = new Row(
-                    printable(entry.key(), Integer.MAX_VALUE),
+                    Printable.of(entry.key()),
                     Integer.toString(entry.value().length),
-                    printable(entry.value(), VALUE_CHARS_MAX));
+                    Printable.of(entry.value(), VALUE_CHARS_MAX));
             if (keyWidth > 0) {
                 print(row);
             } else {
@@ -227,36 +225,6 @@ abstract class EntryPrinter {
             if (keyWidth == 0) {
                 printSample();
             }
-        }
-
-        /** Text with its control characters escaped, or hex; shortened. */
-        private static String printable(byte[] bytes, int charsMax) {
-            int length = (int) Math.min(bytes.length, 4L * charsMax);
-            byte[] head = java.util.Arrays.copyOf(bytes, length);
-            String text = EntryJson.utf8(bytes) == null
-                    ? "0x" + HexFormat.of().formatHex(head)
-                    : escape(new String(head, StandardCharsets.UTF_8));
-            return text.length() <= charsMax ? text : text.substring(0, charsMax) + "...";
-        }
-
-        private static String escape(String text) {
-            StringBuilder escaped = new StringBuilder(text.length());
-            text.codePoints().forEach(c -> {
-                switch (c) {
-                    case '\n' -> escaped.append("\\n");
-                    case '\r' -> escaped.append("\\r");
-                    case '\t' -> escaped.append("\\t");
-                    case '\\' -> escaped.append("\\\\");
-                    default -> {
-                        if (Character.isISOControl(c)) {
-                            escaped.append("\\x%02x".formatted(c));
-                        } else {
-                            escaped.appendCodePoint(c);
-                        }
-                    }
-                }
-            });
-            return escaped.toString();
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.cli.backup.BackupCommand;
 import dev.varve.cli.backup.RestoreCommand;
 import dev.varve.cli.bench.BenchCommand;
 import dev.varve.cli.cluster.ClusterCommand;
@@ -86,7 +87,10 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("batch", BatchCommand::new);
         COMMANDS.put("import", ImportCommand::new);
         COMMANDS.put("export", ExportCommand::new);
+        COMMANDS.put("backup", BackupCommand::with);
         COMMANDS.put("restore", RestoreCommand::new);
+        COMMANDS.put("status", StatusCommand::new);
+
         COMMANDS.put("status", StatusCommand::new);
         COMMANDS.put("cluster", ClusterCommand::with);
         COMMANDS.put("user", UserCommand::with);

@@ -278,9 +278,16 @@ class LauncherTest {
     void aCommandThatIsOverInAMomentDoesWithoutTheOptimizingCompiler() throws Exception {
         String compiler = "-XX:TieredStopAtLevel=1";
         assertThat(launch(Map.of(), "get", "key")).contains(compiler, "-XX:+UseSerialGC");
-        for (String longer : List.of("server", "import", "bench")) {
+        for (String longer : List.of("server", "import", "backup", "restore", "bench")) {
             assertThat(launch(Map.of(), longer)).doesNotContain(compiler, "-XX:+UseSerialGC");
         }
+    }
+
+    @Test
+    void backupsAndRestoresHaveTheSameHeapOnEveryMachine() throws Exception {
+        assertThat(launch(Map.of(), "backup", "run")).contains("-Xmx320m");
+        assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xmx128m"), "restore"))
+                .containsSubsequence("-Xmx320m", "-Xmx128m");
     }
 
     /** Flight Recorder finds no thread of a node of a cluster otherwise. */

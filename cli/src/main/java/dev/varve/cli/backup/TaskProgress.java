@@ -40,7 +40,7 @@ public final class TaskProgress implements ProgressListener, AutoCloseable {
 
     @Override
     public synchronized void begin(String next, long amount, Unit counted) {
-        close();
+        end();
         task = next;
         total = amount;
         unit = counted;
@@ -86,9 +86,14 @@ public final class TaskProgress implements ProgressListener, AutoCloseable {
         }
     }
 
+    @Override
+    public void close() {
+        end();
+    }
+
     /** Takes the bar away. */
     @Override
-    public synchronized void close() {
+    public synchronized void end() {
         if (bar != null) {
             bar.close();
             bar = null;

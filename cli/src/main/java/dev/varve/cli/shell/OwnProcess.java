@@ -17,7 +17,8 @@ import java.util.Set;
  */
 final class OwnProcess {
 
-    private static final Set<String> COMMANDS = Set.of("import", "export", "bench", "inspect", "verify");
+    private static final Set<String> COMMANDS =
+            Set.of("import", "export", "backup", "restore", "bench", "inspect", "verify");
 
     private OwnProcess() {}
 

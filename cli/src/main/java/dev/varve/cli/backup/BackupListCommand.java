@@ -1,0 +1,121 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.PieceGroup;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.tasks.Verification;
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.OutputFormat;
+import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Sizes;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** Shows what a repository can restore. */
+@Command(
+        name = "list",
+        description = {
+            "Shows the backups, and the periods that can be restored.",
+            "It trusts the names of objects. 'varve backup verify' reads them."
+        })
+final class BackupListCommand implements Callable<Integer> {
+
+    private final Console console;
+
+    @Mixin
+    private RepositoryOptions location = new RepositoryOptions();
+
+    @Mixin
+    private OutputOptions output = new OutputOptions();
+
+    BackupListCommand(Console console) {
+        this.console = console;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Environment environment = Environment.system();
+        try (Repository repository = location.repository(console, environment)) {
+            Catalog catalog = Catalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
+            if (output.format() == OutputFormat.RAW) {
+                for (Backup backup : catalog.backups()) {
+                    console.println(backup.name().toString());
+                }
+            } else {
+                long sizeBytes = sizeBytes(catalog);
+                Instant verified = Verification.lastTime(repository);
+                if (output.format() == OutputFormat.JSON) {
+                    printJson(catalog, sizeBytes, verified);
+                } else {
+                    printTables(
+                            catalog,
+                            sizeBytes,
+                            verified,
+                            environment.wallClock().instant());
+                }
+            }
+            catalog.damage().forEach(damage -> console.say(damage.getMessage() + " Run 'varve backup verify'."));
+            return catalog.damage().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        }
+    }
+
+    private static long sizeBytes(Catalog catalog) throws IOException {
+        return catalog.repository().files().values().stream()
+                        .mapToLong(Long::longValue)
+                        .sum()
+                + catalog.periods().stream()
+                        .flatMap(period -> period.groups().stream())
+                        .mapToLong(PieceGroup::sizeBytes)
+                        .sum();
+    }
+
+    private void printJson(Catalog catalog, long sizeBytes, @Nullable Instant verified) throws IOException {
+        Reports.printJson(console, json -> {
+            json.writeBooleanProperty("encrypted", catalog.repository().isEncrypted());
+            json.writeNumberProperty("storedBytes", sizeBytes);
+            json.writeStringProperty("verified", verified == null ? null : verified.toString());
+            Reports.writeObjects(json, "backups", catalog.backups(), Reports::writeFields);
+            Reports.writeObjects(json, "periods", catalog.periods(), Reports::writeFields);
+        });
+    }
+
+    private void printTables(Catalog catalog, long sizeBytes, @Nullable Instant verified, Instant now)
+            throws IOException {
+        console.println(catalog.repository().objects().location() + ": "
+                + Reports.count(catalog.backups().size(), "backup") + ", " + Sizes.show(sizeBytes) + " stored, "
+                + (catalog.repository().isEncrypted() ? "encrypted, " : "")
+                + (verified == null ? "never verified" : "verified " + Reports.age(verified, now)));
+        if (catalog.backups().isEmpty()) {
+            return;
+        }
+        List<List<String>> rows = new ArrayList<>();
+        rows.add(List.of("BACKUP", "AGE", "NODE", "SIZE"));
+        for (Backup backup : catalog.backups()) {
+            rows.add(List.of(
+                    backup.name().toString(),
+                    Reports.age(backup.time(), now),
+                    Reports.text(backup.node()),
+                    Sizes.show(backup.sizeBytes())));
+        }
+        console.println("");
+        Reports.printTable(console, rows);
+        console.println("");
+        Reports.printPeriods(console, catalog.periods());
+        console.println("");
+        for (String line : PeriodChart.draw(catalog.periods())) {
+            console.println(line);
+        }
+        console.println("The latest moment that can be restored is from "
+                + Reports.age(catalog.periods().getLast().to(), now) + ".");
+    }
+}

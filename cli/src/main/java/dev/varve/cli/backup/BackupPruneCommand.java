@@ -1,0 +1,109 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.tasks.Prune;
+import dev.varve.backup.tasks.TaskContext;
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.OutputFormat;
+import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Sizes;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Deletes what is older than needed. */
+@Command(
+        name = "prune",
+        description = {
+            "Shows what is older than needed, and deletes it with --yes.",
+            "The newest backup always stays. An interrupted prune can be repeated."
+        })
+final class BackupPruneCommand implements Callable<Integer> {
+
+    private final Console console;
+
+    @Mixin
+    private RepositoryOptions location = new RepositoryOptions();
+
+    @Mixin
+    private OutputOptions output = new OutputOptions();
+
+    @Option(
+            names = "--keep",
+            paramLabel = "DURATION",
+            required = true,
+            description = "Keep every moment of this time restorable, such as 30d. So the newest backup before that"
+                    + " time stays, too.")
+    private Duration keep = Duration.ZERO;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Delete. Without this option the command only counts.")
+    private boolean yes;
+
+    BackupPruneCommand(Console console) {
+        this.console = console;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Environment environment = Environment.system();
+        Prune.Result result;
+        try (Repository repository = location.repository(console, environment);
+                var _ = new Interruptible(console, "Interrupted. The remaining backups are complete.");
+                TaskProgress progress = new TaskProgress(console)) {
+            OpenRepository open = OpenRepository.open(repository, location.cipher(console, environment));
+            TaskContext context = new TaskContext(environment, Pause.REAL, progress);
+            result = yes ? Prune.delete(open, keep, context) : Prune.preview(open, keep, context);
+        }
+        if (output.format() == OutputFormat.JSON) {
+            printJson(result);
+        } else {
+            printText(result);
+        }
+        return ExitCode.OK;
+    }
+
+    private void printJson(Prune.Result result) throws IOException {
+        Reports.printJson(console, json -> {
+            json.writeBooleanProperty("deleted", yes);
+            Reports.writeNames(json, "backups", result.backups());
+            json.writeNumberProperty("files", result.files());
+            json.writeNumberProperty("pieces", result.pieces());
+            json.writeNumberProperty("storedBytes", result.sizeBytes());
+            Reports.writeNames(
+                    json, "kept", result.kept().stream().map(Backup::name).toList());
+        });
+    }
+
+    private void printText(Prune.Result result) throws IOException {
+        String label = yes ? "deleted   " : "delete    ";
+        for (BackupName backup : result.backups()) {
+            console.println(label + "the backup " + backup);
+        }
+        if (!result.isEmpty()) {
+            console.println(label + Reports.count(result.files(), "file") + " and "
+                    + Reports.count(result.pieces(), "piece") + " of the log, " + Sizes.show(result.sizeBytes()));
+        }
+        console.println((yes ? "kept      " : "keep      ")
+                + Reports.count(result.kept().size(), "backup")
+                + (result.kept().isEmpty()
+                        ? ""
+                        : ", from " + Times.show(result.kept().getFirst().time())));
+        if (result.isEmpty()) {
+            console.println("Nothing is older than needed.");
+        } else if (!yes) {
+            console.println("Nothing was deleted. Repeat with --yes.");
+        }
+    }
+}

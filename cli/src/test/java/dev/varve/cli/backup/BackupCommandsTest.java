@@ -1,0 +1,173 @@
+package dev.varve.cli.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Shell;
+import dev.varve.client.VarveClient;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The backup commands, against a server in this process. */
+class BackupCommandsTest {
+
+    private final Shell shell = new Shell();
+
+    @TempDir
+    private Path directory;
+
+    private VarveServer server;
+    private VarveClient client;
+    private String repository;
+
+    @BeforeEach
+    void start() {
+        server = VarveServer.start(ServerOptions.builder(directory.resolve("data"))
+                .http("127.0.0.1", 0)
+                .build());
+        String url = "http://127.0.0.1:" + server.httpAddress().getPort();
+        client = VarveClient.connect(url);
+        repository = directory.resolve("my backups").toString();
+        shell.environment.put("VARVE_URL", url);
+        shell.environment.put("TMPDIR", directory.toString());
+        put("first");
+    }
+
+    @AfterEach
+    void stop() {
+        client.close();
+        server.close();
+    }
+
+    private void put(String key) {
+        client.put(key.getBytes(UTF_8), "value".getBytes(UTF_8));
+    }
+
+    private int backup(String command, String... arguments) {
+        return shell.run(Stream.concat(Stream.of("backup", command, repository), Stream.of(arguments))
+                .toArray(String[]::new));
+    }
+
+    private String output(String command, String... arguments) {
+        assertThat(backup(command, arguments)).as(shell.err()).isEqualTo(ExitCode.OK);
+        return shell.out();
+    }
+
+    private void assertFails(int exitCode, String message, String command, String... arguments) {
+        assertThat(backup(command, arguments)).as(shell.err()).isEqualTo(exitCode);
+        assertThat(shell.err()).contains(message).doesNotContain("Exception");
+    }
+
+    @Test
+    void backupsAreCreatedListedVerifiedAndPruned() throws IOException {
+        assertThat(output("create")).containsPattern("backup    \\d{8}T.*\ntime      .*Z, revision \\d+\nfrom      ");
+        assertThat(shell.err()).isEqualTo("Created the repository " + repository + ".\n");
+        put("second");
+        String name = output("create", "-o", "json").replaceFirst("(?s)^\\{\"name\":\"([^\"]+)\".*}\n$", "$1");
+        assertThat(client.page("/metrics").text()).containsPattern("(?m)^varve_backup_timestamp_seconds [1-9]");
+
+        assertThat(output("list")).contains("2 backups", "never verified", name, "one moment", "o....");
+        assertThat(output("verify")).endsWith("Nothing is damaged or missing.\n");
+        assertThat(output("list", "-o", "json")).contains("\"verified\":\"2", "\"periods\":[{\"from\":", name);
+
+        assertThat(output("prune", "--keep", "30d", "--yes")).endsWith("Nothing is older than needed.\n");
+        assertThat(output("prune", "--keep", "1ms")).endsWith("Nothing was deleted. Repeat with --yes.\n");
+        assertThat(output("list", "-o", "raw").lines()).hasSize(2);
+        for (int tries = 0; !output("list", "-o", "raw").equals(name + "\n"); tries++) {
+            assertThat(tries)
+                    .as("the clock of a file system can lag by some milliseconds")
+                    .isLessThan(1_000);
+            assertThat(output("prune", "--keep", "1ms", "--yes", "-o", "json")).startsWith("{\"deleted\":true");
+        }
+
+        try (Stream<Path> files = Files.list(Path.of(repository, "files"))) {
+            Files.write(files.findFirst().orElseThrow(), new byte[100]);
+        }
+        assertThat(backup("verify")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains(" is damaged: ", "spoiled   the backup " + name, "Nothing can be restored.");
+    }
+
+    @Test
+    void runArchivesTheLogWhoseKeysAreShownWithoutControlCharacters() throws Exception {
+        var _ = output("create");
+        put("orders/1");
+        put("orders/\u001b[2J\n\u009b\u202e");
+        client.put(new byte[] {(byte) 0xff}, new byte[1]);
+        client.deletePrefix("orders/".getBytes(UTF_8));
+        Shell running = new Shell();
+        running.environment.putAll(shell.environment);
+        Thread run = Thread.ofPlatform()
+                .daemon()
+                .start(() -> running.run("backup", "run", repository, "--interval", "50ms"));
+        try {
+            for (int tries = 0; !output("log").contains("deleteRange"); tries++) {
+                assertThat(tries).as(running.err()).isLessThan(6_000);
+                Thread.sleep(20);
+            }
+        } finally {
+            run.interrupt();
+            run.join();
+        }
+
+        assertThat(output("log")
+                        .replaceAll("(?m)^\\S+Z  [0-9a-f]{16}-\\d+  ", "")
+                        .lines())
+                .containsExactly(
+                        "put          orders/1  5 bytes",
+                        "put          orders/\\x1b[2J\\n\\x9b\\u{202e}  5 bytes",
+                        "put          0xff  1 byte",
+                        "deleteRange  orders/ to orders0");
+        assertThat(output("log", "-o", "json"))
+                .matches("[ -~\n]*")
+                .contains("\"key64\":\"/w==\"", "\"end\":\"orders0\"");
+        assertThat(output("log", "--key", "orders/1").lines()).hasSize(2);
+        assertThat(output("log", "--prefix", "orders/", "--deletes").lines()).hasSize(1);
+        assertThat(output("log", "--around", "2000-01-01T01:00:00+01:00").lines())
+                .hasSize(4);
+        assertThat(output("log", "--to", "2000-01-01T00:00:00Z")).isEmpty();
+        assertThat(shell.err()).startsWith("No archived change matches.");
+        assertThat(output("list")).contains("o====");
+    }
+
+    @Test
+    void aStoppedStoreIsBackedUpAndARunningOneIsRefused() {
+        String data = directory.resolve("data").toString();
+        assertFails(ExitCode.FAILED, "A server is using the store", "create", "--data", data);
+        server.close();
+        assertThat(output("create", "--data", data)).contains("(" + data + ")");
+    }
+
+    @Test
+    void badInputIsRefusedBeforeAnythingIsWritten() throws IOException {
+        for (String command : List.of("list", "log", "verify")) {
+            assertFails(ExitCode.FAILED, "There is no repository in " + repository, command);
+        }
+        assertFails(ExitCode.USAGE, "--keep", "prune");
+        assertFails(ExitCode.USAGE, "'30' is not a duration", "prune", "--keep", "30");
+        assertFails(ExitCode.USAGE, "16 hexadecimal digits", "create", "--accept", "yes");
+        assertFails(ExitCode.USAGE, "Leave out --url and --stale", "create", "--stale", "--data", "x");
+        assertFails(ExitCode.USAGE, "--interval is 2h", "run", "--interval", "2h");
+        assertFails(ExitCode.USAGE, "a time with a zone", "log", "--around", "2026-12-23T10:00:00");
+        assertFails(ExitCode.USAGE, "either --key or --prefix", "log", "--key", "a", "--prefix", "b");
+        Path file = Files.writeString(directory.resolve("file"), "text");
+        assertFails(ExitCode.FAILED, "--work-dir", "create", "--work-dir", file.toString());
+        assertThat(Path.of(repository)).doesNotExist();
+
+        for (String command : List.of("create", "run")) {
+            repository = file.toString();
+            assertFails(ExitCode.FAILED, "is a file", command);
+            repository = directory.resolve("data").toString();
+            assertFails(ExitCode.FAILED, "is not a repository, and is not empty", command);
+        }
+    }
+}
