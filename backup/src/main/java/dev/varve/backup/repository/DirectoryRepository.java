@@ -3,14 +3,17 @@ package dev.varve.backup.repository;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.StoreFile;
 import java.io.BufferedOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -128,7 +131,17 @@ public final class DirectoryRepository implements Repository {
         if (name.equals(Marker.OBJECT) && files.exists(root) && !files.isDirectory(root)) {
             throw new BackupException(root + " is a file. A repository is a directory.");
         }
-        return FileStreams.input(files.openForRead(root.resolve(name)));
+        return new FilterInputStream(FileStreams.input(files.openForRead(root.resolve(name)))) {
+            @Override
+            public int read(byte[] target, int from, int count) throws IOException {
+                try {
+                    return in.read(target, from, count);
+                } catch (IOException e) { // A bad sector spoils one object, and must not end a check of the others.
+                    Pause.checkInterrupt();
+                    throw new DamagedObjectException(name, "it cannot be read: " + IoErrors.describe(e));
+                }
+            }
+        };
     }
 
     @Override

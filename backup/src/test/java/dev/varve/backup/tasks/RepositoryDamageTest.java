@@ -17,9 +17,11 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedDisk;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -112,6 +114,18 @@ class RepositoryDamageTest {
         assertThat(scene.verify().damage()).singleElement().matches(DamagedObjectException::isMissing);
         var _ = scene.create();
         assertThat(scene.verify().damage()).isEmpty();
+    }
+
+    @Test
+    void aBadSectorSpoilsOnlyItsObject() throws IOException {
+        Path file = Scene.REPOSITORY.resolve(newestTable());
+        scene.machine.files().faults().failFrom(FaultPlan.sector(file, 100), 1, FaultPlan::inputOutputError);
+        Verification.Result result = scene.verify();
+        assertThat(result.damage())
+                .singleElement()
+                .asString()
+                .contains(newestTable() + " is damaged: it cannot be read");
+        assertThat(result.spoiled()).containsExactly(backups.getLast().name());
     }
 
     @Test

@@ -115,7 +115,7 @@ final class BackupListCommand implements Callable<Integer> {
         for (String line : PeriodChart.draw(catalog.periods())) {
             console.println(line);
         }
-        console.println("The latest moment that can be restored is from "
+        console.println("The newest write or backup in the repository is from "
                 + Reports.age(catalog.periods().getLast().to(), now) + ".");
     }
 }
