@@ -88,7 +88,7 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("import", ImportCommand::new);
         COMMANDS.put("export", ExportCommand::new);
         COMMANDS.put("backup", BackupCommand::with);
-        COMMANDS.put("restore", RestoreCommand::new);
+        COMMANDS.put("restore", RestoreCommand::with);
         COMMANDS.put("status", StatusCommand::new);
 
         COMMANDS.put("status", StatusCommand::new);

@@ -3,12 +3,13 @@ package dev.varve.cli.backup;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.cli.Console;
 import dev.varve.cli.OutputFormat;
+import dev.varve.cli.Printable;
 import dev.varve.cli.backup.KeyReturn.Outcome;
 import dev.varve.client.EntryJson;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.Base64;
 import java.util.EnumMap;
-import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
@@ -52,20 +53,16 @@ final class KeyReturnReport implements KeyReturn.Listener {
             return;
         }
         if (json == null) {
-            console.println(String.format("%-10s %s", name(outcome), show(key)));
+            console.println(String.format("%-10s %s", name(outcome), Printable.of(key)));
             return;
         }
         json.writeStartObject();
-        EntryJson.writeKey(json, key);
+        String text = EntryJson.utf8(key);
+        json.writeStringProperty(
+                text == null ? "key64" : "key",
+                text == null ? Base64.getEncoder().encodeToString(key) : text);
         json.writeStringProperty("state", name(outcome));
         json.writeEndObject();
-    }
-
-    private static String show(byte[] key) {
-        String text = EntryJson.utf8(key);
-        return text == null || text.codePoints().anyMatch(Character::isISOControl)
-                ? "0x" + HexFormat.of().formatHex(key)
-                : text;
     }
 
     private static String name(Outcome outcome) {

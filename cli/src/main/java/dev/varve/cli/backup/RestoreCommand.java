@@ -26,12 +26,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IModelTransformer;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
@@ -52,8 +51,7 @@ import picocli.CommandLine.TypeConversionException;
             "Examples:",
             "  varve restore /mnt/backup --data /var/lib/varve --to 2026-12-23T10:00:00Z",
             "  varve restore /mnt/backup --prefix orders/ --into http://127.0.0.1:8080"
-        },
-        modelTransformer = RestoreCommand.WithoutUrl.class)
+        })
 public final class RestoreCommand implements Callable<Integer> {
 
     private static final List<String> OF_DATA = List.of("--if-empty", "--drop-users");
@@ -129,17 +127,15 @@ public final class RestoreCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output = new OutputOptions();
 
-    public RestoreCommand(Console console) {
+    private RestoreCommand(Console console) {
         this.console = console;
     }
 
-    /** Removes {@code --url}: the cluster that gets the keys is never taken from a default. */
-    static final class WithoutUrl implements IModelTransformer {
-        @Override
-        public CommandSpec transform(CommandSpec command) {
-            OptionSpec url = command.findOption("--url");
-            return url == null ? command : command.remove(url);
-        }
+    /** Returns the command without {@code --url}: the cluster that gets the keys is never taken from a default. */
+    public static CommandLine with(Console console) {
+        CommandLine command = new CommandLine(new RestoreCommand(console));
+        command.getCommandSpec().remove(command.getCommandSpec().findOption("--url"));
+        return command;
     }
 
     static final class Moments implements ITypeConverter<Moment> {

@@ -9,17 +9,12 @@ import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.cli.Console;
 import dev.varve.cli.OutputFormat;
-import dev.varve.client.EntryJson;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import tools.jackson.core.JsonGenerator;
-import tools.jackson.core.ObjectWriteContext;
 
 /** Prints what a restore into a directory has done. */
 final class RestoreReport {
@@ -50,9 +45,7 @@ final class RestoreReport {
 
     private void printJson(RestoreResult result, RestoreOptions options, LaterUsers later, String incarnation)
             throws IOException {
-        StringWriter text = new StringWriter();
-        try (JsonGenerator out = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), text)) {
-            out.writeStartObject();
+        Reports.printJson(console, out -> {
             out.writeBooleanProperty("restored", true);
             write(out, result.moment());
             out.writeStringProperty("incarnation", incarnation);
@@ -68,31 +61,17 @@ final class RestoreReport {
             out.writeEndArray();
             out.writeBooleanProperty("changesComplete", later.complete());
             out.writeEndObject();
-            out.writeEndObject();
-        }
-        console.println(text.toString());
+        });
     }
 
     static void write(JsonGenerator out, RestoredMoment moment) {
-        out.writeStringProperty("time", Times.show(moment.time()));
+        out.writeStringProperty("time", moment.time().toString());
         out.writeStringProperty("revision", moment.revisionText());
         out.writeStringProperty("backup", moment.backup().toString());
     }
 
     static String describe(RestoredMoment moment, Instant now) {
-        Duration age = Duration.between(moment.time(), now);
-        String ago = age.toDays() >= 2
-                ? counted(age.toDays(), "day")
-                : age.toHours() >= 2
-                        ? counted(age.toHours(), "hour")
-                        : age.toMinutes() >= 2
-                                ? counted(age.toMinutes(), "minute")
-                                : counted(Math.max(0, age.toSeconds()), "second");
-        return Times.show(moment.time()) + ", revision " + moment.revision() + ", " + ago + " ago";
-    }
-
-    private static String counted(long count, String noun) {
-        return String.format(Locale.ROOT, "%,d %s%s", count, noun, count == 1 ? "" : "s");
+        return Times.show(moment.time()) + ", revision " + moment.revision() + ", " + Reports.age(moment.time(), now);
     }
 
     private static List<String> deadlines(RestoreResult result, DeadlinePolicy policy) {
@@ -101,8 +80,8 @@ final class RestoreReport {
         if (deleted + kept == 0) {
             return List.of("no key had a deadline");
         }
-        String gone = counted(deleted, "key") + (deleted == 1 ? " was deleted" : " were deleted");
-        String stay = counted(kept, "key") + (kept == 1 ? " stays" : " stay");
+        String gone = Reports.count(deleted, "key") + (deleted == 1 ? " was deleted" : " were deleted");
+        String stay = Reports.count(kept, "key") + (kept == 1 ? " stays" : " stay");
         String passed = deleted == 1
                 ? ": its time has passed. --deadlines extend restores it"
                 : ": their time has passed. --deadlines extend restores them";
@@ -117,7 +96,7 @@ final class RestoreReport {
     }
 
     private static List<String> droppedUsers(int users) {
-        return List.of(counted(users, "user") + " deleted. Requests need no secret, unless the server gets"
+        return List.of(Reports.count(users, "user") + " deleted. Requests need no secret, unless the server gets"
                 + " --first-admin-file");
     }
 
@@ -125,7 +104,9 @@ final class RestoreReport {
         List<String> lines = new ArrayList<>();
         String then = users == 0 ? "none, as then" : users == 1 ? "1, as it was then" : users + ", as they were then";
         lines.add(then
-                + (later.names().isEmpty() ? "" : ". Changed since, check again: " + String.join(", ", later.names())));
+                + (later.names().isEmpty()
+                        ? ""
+                        : ". Changed since, check again: " + Reports.text(String.join(", ", later.names()))));
         if (!later.complete()) {
             lines.add("the archive lacks some later writes, so check all users");
         }

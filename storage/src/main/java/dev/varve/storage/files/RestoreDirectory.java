@@ -175,7 +175,7 @@ public final class RestoreDirectory implements Closeable {
         Set<String> kept = new HashSet<>();
         if (sameBackup) {
             kept.add(source);
-            dataFiles(backup).forEach(name -> kept.add(name.toString()));
+            HeldFiles.names(backup).forEach(name -> kept.add(name.toString()));
         }
         for (String name : names) {
             if (!kept.contains(name)) {
@@ -187,14 +187,6 @@ public final class RestoreDirectory implements Closeable {
             files.create(work.resolve(source)).close();
             files.syncDirectory(work);
         }
-    }
-
-    private static List<FileName> dataFiles(ManifestState state) {
-        List<FileName> names = new ArrayList<>();
-        state.segments().forEach(id -> names.add(new FileName(FileKind.LOG, id)));
-        state.values().forEach(info -> names.add(new FileName(FileKind.VALUES, info.id())));
-        state.tables().forEach(table -> names.add(new FileName(FileKind.TABLE, table.id())));
-        return names;
     }
 
     /** True if an earlier attempt has left an undamaged copy of a file. Reads the whole file. */
@@ -242,7 +234,7 @@ public final class RestoreDirectory implements Closeable {
      * @throws CorruptionException if a file of the backup is missing
      */
     public StoreDirectory createStore() throws IOException {
-        List<FileName> needed = dataFiles(backup);
+        List<FileName> needed = HeldFiles.names(backup);
         Set<String> there = Set.copyOf(files.list(work));
         for (FileName name : needed) {
             if (!there.contains(name.toString())) {
@@ -294,7 +286,7 @@ public final class RestoreDirectory implements Closeable {
      * @param store the last state of its manifest
      */
     public void publish(ManifestState store) throws IOException {
-        for (FileName name : dataFiles(store)) {
+        for (FileName name : HeldFiles.names(store)) {
             move(name);
         }
         move(new FileName(FileKind.VOTE, VoteFile.ID));
