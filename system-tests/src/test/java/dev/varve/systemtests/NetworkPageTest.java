@@ -4,11 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.varve.testkit.network.FreePort;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.lang.ProcessBuilder.Redirect;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
@@ -18,16 +16,10 @@ import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -43,10 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/**
- * Runs every command of docs/operations/network.md. The machines are directories and loopback addresses of this one,
- * and {@code ssh} changes to such a directory. All tests share the cluster.
- */
+/** Runs every command of docs/operations/network.md. All tests share the cluster. */
 @EnabledOnOs(OS.LINUX)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -55,104 +44,40 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(120)
 class NetworkPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/network.md");
     private static final int PIPELINED_PAIRS = 100;
 
-    private final List<Process> processes = new ArrayList<>();
-    private final List<Process> nodes = new ArrayList<>();
-
-    /** The free port that takes the place of each port of the page. */
-    private final Map<String, Integer> ports = new HashMap<>();
-
+    private Machines machines;
+    private List<Process> nodes;
     private List<String> commands;
     private Path directory;
 
     @BeforeAll
     void startTheCluster(@TempDir Path temporary) throws Exception {
         directory = temporary;
-        Files.createFile(directory.resolve("127.0.0.1.err"));
-        for (String port : List.of("8080", "7080", "6379", "6380", "9090")) {
-            ports.put(port, FreePort.find());
-        }
-        String java = Program.command(List.of("-Xmx160m", "-XX:TieredStopAtLevel=1"), List.of()).stream()
-                .map(word -> "'" + word + "'")
-                .collect(Collectors.joining(" "));
-        program("varve", "exec " + java + " \"$@\"");
-        program("ssh", "mkdir -p '" + directory + "'/\"$1\" && cd '" + directory + "'/\"$1\" && exec sh -c \"$2\"");
-        commands = blocks("sh");
+        machines = new Machines(directory);
+        commands = machines.blocks(Machines.NETWORK_PAGE, "sh");
         assertThat(commands).hasSize(5);
-        await(run(commands.get(0), "own"));
-        for (int machine = 1; machine <= 3; machine++) {
-            nodes.add(run(commands.get(1), "127.0.0." + machine));
-        }
-        await(run(commands.get(2), "own"));
-    }
-
-    /** Returns the page's blocks in a language, with the addresses of this machine. */
-    private List<String> blocks(String language) throws IOException {
-        String page = Pattern.compile("\\b(" + String.join("|", ports.keySet()) + ")\\b")
-                .matcher(Files.readString(PAGE).replace("10.0.0.", "127.0.0."))
-                .replaceAll(port -> String.valueOf(ports.get(port.group())));
-        return Pattern.compile("(?s)```" + language + "\n(.*?)```")
-                .matcher(page)
-                .results()
-                .map(block -> block.group(1))
-                .toList();
-    }
-
-    private void program(String name, String line) throws IOException {
-        Path file = Files.createDirectories(directory.resolve("bin")).resolve(name);
-        Files.writeString(file, "#!/bin/sh\n" + line + "\n");
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
+        nodes = machines.startCluster();
     }
 
     @AfterAll
     void stop() {
-        processes.forEach(NetworkPageTest::kill);
-    }
-
-    private static void kill(Process process) {
-        process.descendants().forEach(ProcessHandle::destroyForcibly);
-        process.destroyForcibly().onExit().join();
-    }
-
-    private Process run(String script, String machine) throws IOException {
-        Path place = Files.createDirectories(directory.resolve(machine));
-        ProcessBuilder shell = new ProcessBuilder("bash", "-e", "-o", "pipefail", "-c", script)
-                .directory(place.toFile())
-                .redirectOutput(
-                        Redirect.appendTo(directory.resolve(machine + ".out").toFile()))
-                .redirectError(
-                        Redirect.appendTo(directory.resolve(machine + ".err").toFile()));
-        shell.environment().put("PATH", directory.resolve("bin") + ":" + System.getenv("PATH") + ":/usr/sbin");
-        Process process = shell.start();
-        processes.add(process);
-        return process;
-    }
-
-    private String said(String file) throws IOException {
-        return Files.readString(directory.resolve(file), UTF_8);
-    }
-
-    private void await(Process process) throws Exception {
-        boolean ended = process.waitFor(5, TimeUnit.MINUTES);
-        assertThat(ended && process.exitValue() == 0)
-                .as("%s; node 1: %s", said("own.err"), said("127.0.0.1.err"))
-                .isTrue();
+        machines.close();
     }
 
     @Test
     @Order(1)
     void threeMachinesBecomeAClusterWithTlsAndTwoUsers() throws Exception {
-        assertThat(said("own.out")).endsWith("Turku");
+        assertThat(machines.said("own.out")).endsWith("Turku");
 
         StringBuilder logs = new StringBuilder();
         for (int machine = 1; machine <= 3; machine++) {
-            logs.append(said("127.0.0." + machine + ".err")).append(said("127.0.0." + machine + ".out"));
+            logs.append(machines.said("127.0.0." + machine + ".err"))
+                    .append(machines.said("127.0.0." + machine + ".out"));
         }
         assertThat(logs.toString()).contains("user-add");
         for (String file : List.of("own/first-admin", "own/app-secret")) {
-            String secret = said(file).replaceFirst("^ann:", "").strip();
+            String secret = machines.said(file).replaceFirst("^ann:", "").strip();
             assertThat(secret).startsWith("vrv_");
             assertThat(logs.toString()).as("the logs have no secrets").doesNotContain(secret);
         }
@@ -164,19 +89,15 @@ class NetworkPageTest {
         assumeInstalled("prometheus");
         Files.writeString(
                 directory.resolve("own/prometheus.yml"),
-                blocks("yaml").getFirst().replace("15s", "1s"));
-        String variables = commands.get(2)
-                .lines()
-                .filter(line -> line.startsWith("export "))
-                .collect(Collectors.joining("\n"));
-        Process prometheus = run(variables + "\n" + commands.get(4), "own");
-        URI query = URI.create("http://127.0.0.1:" + ports.get("9090") + "/api/v1/query?query=sum(varve_ready)");
+                machines.blocks(Machines.NETWORK_PAGE, "yaml").getFirst().replace("15s", "1s"));
+        Process prometheus = machines.run(machines.variables() + commands.get(4), "own");
+        URI query = URI.create("http://127.0.0.1:" + machines.port("9090") + "/api/v1/query?query=sum(varve_ready)");
         awaitWhileRunning(prometheus, () -> {
             try (var answer = query.toURL().openStream()) {
                 return new String(answer.readAllBytes(), UTF_8).contains(",\"3\"]");
             }
         });
-        kill(prometheus);
+        Machines.kill(prometheus);
     }
 
     /** Runs last, because it kills a node. */
@@ -186,8 +107,9 @@ class NetworkPageTest {
         assumeInstalled("haproxy");
         Files.writeString(
                 directory.resolve("own/haproxy.cfg"),
-                "global\n    stats socket unix@stats\n" + blocks("haproxy").getFirst());
-        Process haproxy = run(commands.get(3), "own");
+                "global\n    stats socket unix@stats\n"
+                        + machines.blocks(Machines.NETWORK_PAGE, "haproxy").getFirst());
+        Process haproxy = machines.run(commands.get(3), "own");
         awaitWhileRunning(haproxy, () -> count(askHaproxy("show stat"), ",L7OK,200,") == 3);
 
         try (RedisClient idle = new RedisClient();
@@ -205,7 +127,7 @@ class NetworkPageTest {
             assertThat(idle.line()).isEqualTo("+PONG");
         }
 
-        kill(nodes.getLast());
+        Machines.kill(nodes.getLast());
         for (int i = 0; i < nodes.size(); i++) { // One of them is the dead node's turn.
             new RedisClient().close();
         }
@@ -213,7 +135,7 @@ class NetworkPageTest {
     }
 
     private void assumeInstalled(String program) throws Exception {
-        assumeTrue(Program.exitCode(run("command -v " + program, "own")) == 0, program + " is not installed");
+        assumeTrue(Program.exitCode(machines.run("command -v " + program, "own")) == 0, program + " is not installed");
     }
 
     private void awaitWhileRunning(Process program, Callable<Boolean> condition) throws Exception {
@@ -226,7 +148,7 @@ class NetworkPageTest {
                 // The next round asks again.
             }
             assertThat(program.waitFor(50, TimeUnit.MILLISECONDS))
-                    .as("the program has ended: %s", said("own.err"))
+                    .as("the program has ended: %s", machines.said("own.err"))
                     .isFalse();
         }
     }
@@ -249,10 +171,10 @@ class NetworkPageTest {
         private final BufferedReader replies;
 
         RedisClient() throws IOException {
-            socket = new Socket(InetAddress.getLoopbackAddress(), Objects.requireNonNull(ports.get("6380")));
+            socket = new Socket(InetAddress.getLoopbackAddress(), machines.port("6380"));
             socket.setSoTimeout(60_000);
             replies = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
-            send("AUTH " + said("own/app-secret").strip() + "\r\n");
+            send("AUTH " + machines.said("own/app-secret").strip() + "\r\n");
             assertThat(line()).isEqualTo("+OK");
         }
 
