@@ -20,10 +20,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Backs up an embedded store while it is in use.
  *
- * {@snippet :
- * Backups.Result backup = Backups.create(store, Path.of("/mnt/backup"));
- * }
- *
  * <p>The backups are those of {@code varve backup create}, without a log archive. {@code varve backup list},
  * {@code verify} and {@code prune} manage them, and {@code varve restore} restores them.
  */

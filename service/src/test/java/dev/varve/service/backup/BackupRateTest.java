@@ -1,0 +1,43 @@
+package dev.varve.service.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import java.util.function.LongSupplier;
+import org.junit.jupiter.api.Test;
+
+class BackupRateTest {
+
+    private static final int MIB = 1 << 20;
+
+    private long nanos;
+    private final BackupRate rate = new BackupRate(() -> nanos);
+
+    /** Sends 64 MiB while each piece meets an fsync of the given duration, or none for 0. Returns the seconds. */
+    private double send(BackupRate.Pace pace, LongSupplier syncNanos) {
+        long begin = nanos;
+        for (int i = 0; i < 1024; i++) {
+            rate.synced(syncNanos.getAsLong(), syncNanos.getAsLong() == 0 ? 0 : 1, 100);
+            nanos += pace.sent(MIB / 16);
+        }
+        return (nanos - begin) / 1e9;
+    }
+
+    @Test
+    void aBackupKeepsItsRateUntilWritersWaitLongerAndThenKeepsAQuarter() {
+        BackupRate.Pace pace = rate.pace(32 * MIB);
+
+        assertThat(send(pace, () -> 1_000_000)).isCloseTo(2, within(0.05));
+        assertThat(send(pace, () -> 5_000_000)).isCloseTo(8, within(0.2));
+        assertThat(send(pace, () -> 0)).isCloseTo(2, within(0.2));
+        assertThat(send(rate.pace(0), () -> 5_000_000)).isZero();
+    }
+
+    @Test
+    void aLongPauseAllowsOnlyAShortBurst() {
+        BackupRate.Pace pace = rate.pace(32 * MIB);
+        nanos += 60_000_000_000L;
+
+        assertThat(send(pace, () -> 0)).isCloseTo(1.75, within(0.05));
+    }
+}

@@ -1,0 +1,143 @@
+package dev.varve.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.DirectoryRepository;
+import dev.varve.backup.restore.Moment;
+import dev.varve.backup.restore.Restore;
+import dev.varve.backup.restore.RestoreResult;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.StoppedStoreSource;
+import dev.varve.backup.tasks.BackupCreation;
+import dev.varve.backup.tasks.Destination;
+import dev.varve.backup.tasks.TaskContext;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.FileName;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.StoreFile;
+import dev.varve.storage.manifest.Manifest;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * The backup before an upgrade: stores of released versions, whose processes were killed under load, are backed up,
+ * stay unchanged, and restore whole.
+ */
+@Tag("proof")
+@Timeout(300)
+class ReleasedStoresBackupTest {
+
+    @TempDir
+    private Path directory;
+
+    private record Restored(Path data, Environment environment, RestoreResult result) {}
+
+    @ParameterizedTest
+    @CsvSource({
+        "0.1.0/server, server",
+        "0.1.0/cluster, n1 n2 n3",
+        "0.2.0/server, server/data",
+        "0.2.0/cluster, n1/data n2/data n3/data"
+    })
+    void aStoppedStoreIsBackedUpStaysUnchangedAndRestoresWhole(String name, String stores) throws Exception {
+        ReleasedArchive archive = ReleasedArchive.unpack(name, directory.resolve("released"));
+        List<Restored> all = new ArrayList<>();
+        for (String store : stores.split(" ", -1)) {
+            all.add(backUpAndRestore(archive.directory().resolve(store), directory.resolve("work" + all.size())));
+        }
+
+        // Only the member with the longest log is certain to have every acknowledged write.
+        Restored newest = all.stream()
+                .max(Comparator.comparingLong(each -> each.result.moment().revision()))
+                .orElseThrow();
+        try (Store store = Store.open(newest.data, StoreOptions.defaults(), newest.environment)) {
+            archive.checkContents(store, false);
+            if (name.startsWith("0.2.0")) {
+                assertThat(newest.result.users()).isPositive();
+                archive.deadlines()
+                        .forEach((key, deadline) -> assertThat(
+                                        store.find(HexFormat.of().parseHex(key)).deadlineMicros() != 0)
+                                .as("%s has a deadline", key)
+                                .isEqualTo(deadline != 0));
+            }
+        }
+    }
+
+    private static Restored backUpAndRestore(Path data, Path work) throws IOException {
+        Environment environment = aDayAfterTheFounding(data);
+        Path scratch = Files.createDirectories(work.resolve("scratch"));
+        List<String> before = fingerprint(data);
+        BackupCreation.Result backup;
+        try (BackupSource source = StoppedStoreSource.open(environment, data, scratch)) {
+            backup = BackupCreation.create(
+                    new Destination(
+                            new DirectoryRepository(environment, work.resolve("repository")),
+                            null,
+                            OptionalLong.empty()),
+                    List.of(source),
+                    scratch,
+                    new TaskContext(environment, Pause.REAL, ProgressListener.NONE));
+        }
+        assertThat(fingerprint(data)).isEqualTo(before);
+        assertThat(scratch).isEmptyDirectory();
+        Path restored = work.resolve("restored");
+        return new Restored(
+                restored, environment, Restore.run(backup.repository(), environment, restored, Moment.LATEST));
+    }
+
+    /** By then the near deadlines have passed and the far ones have not, on whatever date the test runs. */
+    private static Environment aDayAfterTheFounding(Path data) throws IOException {
+        Environment system = Environment.system();
+        FileName name =
+                Manifest.find(FileName.parseAll(system.files().list(data))).orElseThrow();
+        try (StoreFile file = system.files().openForRead(data.resolve(name.toString()))) {
+            long founded = Manifest.scan(file, name).state().identity().createdMicros();
+            Duration offset = Duration.between(Instant.now(), Instant.ofEpochMilli(founded / 1000));
+            return new Environment(
+                    system.files(),
+                    system.ticker(),
+                    Clock.offset(Clock.systemUTC(), offset.plusDays(1)),
+                    system.random());
+        }
+    }
+
+    /** Returns name, modification time, size and checksum of a directory and of everything in it. */
+    private static List<String> fingerprint(Path data) throws IOException {
+        List<String> lines = new ArrayList<>();
+        try (Stream<Path> paths = Files.walk(data)) {
+            for (Path path : paths.sorted().toList()) {
+                CRC32C checksum = new CRC32C();
+                if (Files.isRegularFile(path)) {
+                    try (InputStream in = new CheckedInputStream(Files.newInputStream(path), checksum)) {
+                        in.transferTo(OutputStream.nullOutputStream());
+                    }
+                }
+                lines.add(path + " " + Files.getLastModifiedTime(path) + " " + Files.size(path) + " "
+                        + checksum.getValue());
+            }
+        }
+        return lines;
+    }
+}
