@@ -296,7 +296,8 @@ class CatchUpTest {
             cluster.stop(away);
             long first =
                     before.fetchedBytes(); // Not earlier: what was read on the leader may still have been on its way.
-            assertThat(first).isBetween(1L << 20, 2L << 20);
+            // The leader reads 2 MiB ahead, so only the first piece is certain to have been written.
+            assertThat(first).isBetween(1L, 2L << 20);
             assertThat(cluster.disk(away).list(InProcessCluster.DATA)).contains("incoming");
             long offered = bytesIn(cluster.disk(leader), InProcessCluster.DATA.resolve("held/transfer"));
 
