@@ -23,7 +23,7 @@ public final class RepositoryOptions {
     private static final String KEY_OPTION = "--encryption-key-file";
     private static final String KEY_VARIABLE = "VARVE_ENCRYPTION_KEY_FILE";
 
-    /** Another scheme, or a mistyped {@code s3://}. A backup into a local directory of that name would fool the user. */
+    /** Another scheme, or a mistyped {@code s3://}, which must not become a local directory. */
     private static final Pattern URL = Pattern.compile("(?is)(s3:|[a-z][a-z0-9+.-]*:/).*");
 
     @Parameters(
