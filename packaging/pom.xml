@@ -18,11 +18,6 @@
       <groupId>dev.varve</groupId>
       <artifactId>varve-cli</artifactId>
     </dependency>
-    <dependency> <!-- Not part of the program, but of the Maven repository. -->
-      <groupId>dev.varve</groupId>
-      <artifactId>varve-embedded</artifactId>
-      <scope>provided</scope>
-    </dependency>
   </dependencies>
 
   <build>
