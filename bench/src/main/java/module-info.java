@@ -16,6 +16,8 @@ module dev.varve.bench {
 
     exports dev.varve.bench;
 
+    opens dev.varve.bench.backup to
+            info.picocli;
     opens dev.varve.bench.deletions to
             info.picocli;
     opens dev.varve.bench.engines to

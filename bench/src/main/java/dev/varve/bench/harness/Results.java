@@ -54,7 +54,7 @@ public final class Results {
     }
 
     /** Returns whether the machine was too busy in one of the rounds. */
-    boolean disturbed() {
+    public boolean disturbed() {
         return rounds.stream().anyMatch(round -> round.busyShare() > BUSY_SHARE_MAX);
     }
 

@@ -36,6 +36,11 @@ public final class PutLoad {
             return new Interval(parts.stream().mapToDouble(part -> part.seconds).sum(), all);
         }
 
+        /** Returns the number of answered puts. */
+        public long count() {
+            return latencies.getTotalCount();
+        }
+
         /** Returns the answered puts per second. */
         public double rate() {
             return latencies.getTotalCount() / seconds;

@@ -1,0 +1,129 @@
+package dev.varve.bench.backup;
+
+import dev.varve.bench.harness.Commands;
+import dev.varve.bench.harness.Machine;
+import dev.varve.bench.harness.OutputDirectory;
+import dev.varve.bench.harness.Processes;
+import dev.varve.bench.harness.ServerStarter;
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
+import dev.varve.cli.Progress;
+import dev.varve.cli.Sizes;
+import dev.varve.client.VarveClient;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Measures backups and restores against their targets. {@code bench/backup} starts it. */
+@Command(
+        name = "bench/backup",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Starts 'varve server', fills it with values of 1 KiB, and measures with a directory as repository:",
+            "  the first backup, a second one after 1%% of new keys, verify and restore;",
+            "  the replay of the log archive;",
+            "  the puts of 64 clients with and without 'varve backup run', and during a hold.",
+            "Every command gets 128 MiB of heap. Prints a table, and writes it with JSON."
+        },
+        footer = {
+            "",
+            "The disk needs three times --size, and up to 100 MiB for each of --seconds. The target for writers"
+                    + " assumes a backup every 5 minutes, which is --seconds 300. Fewer seconds are a harder test."
+        })
+public final class BackupBench implements Callable<Integer> {
+
+    private static final long SIZE_BYTES_MIN = 1 << 20;
+    private static final long SIZE_BYTES_MAX = 1L << 40;
+    private static final int SECONDS_MAX = 3_600;
+    private static final String NAME = "backup";
+    private static final String SERVER = "varve";
+
+    private final Console console;
+
+    @Option(
+            names = "--size",
+            paramLabel = "SIZE",
+            defaultValue = "2GiB",
+            converter = Sizes.class,
+            description = "Size of all values. Default: ${DEFAULT-VALUE}.")
+    private long sizeBytes;
+
+    @Option(
+            names = "--seconds",
+            paramLabel = "N",
+            defaultValue = "60",
+            description = "Seconds of puts with 'varve backup run', which makes one backup in that time, and as many"
+                    + " without it. 0 leaves out both, and the holds. Default: ${DEFAULT-VALUE}.")
+    private int seconds;
+
+    @Option(
+            names = "--replay-seconds",
+            paramLabel = "N",
+            defaultValue = "30",
+            description = "Seconds of puts that are archived and replayed. 0 leaves out the archive and its commands."
+                    + " Default: ${DEFAULT-VALUE}.")
+    private int replaySeconds;
+
+    @Mixin
+    private OutputDirectory output = new OutputDirectory();
+
+    BackupBench(Console console) {
+        this.console = console;
+    }
+
+    public static void main(String[] args) throws IOException {
+        Commands.main(BackupBench::new, args);
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Commands.bounds("--seconds", seconds, 0, SECONDS_MAX);
+        Commands.bounds("--replay-seconds", replaySeconds, 0, SECONDS_MAX);
+        if (sizeBytes < SIZE_BYTES_MIN || sizeBytes > SIZE_BYTES_MAX) {
+            throw new Failure("--size is " + Sizes.exact(sizeBytes) + ", but must be between 1 MiB and 1 TiB.");
+        }
+        try (Processes processes = Processes.below(output.path(NAME))) {
+            Map<String, String> facts = Machine.describe(processes.directory());
+            facts.put("Java", Runtime.version().toString());
+            facts.put("data", Sizes.show(sizeBytes) + " in values of 1 KiB, which compress to half");
+            BackupReport report = new BackupReport(facts, Machine.busyShare());
+            measure(processes, report);
+            output.publish(console, NAME, report.markdown(), report.json(), Map.of());
+        }
+        return ExitCode.OK;
+    }
+
+    private void measure(Processes processes, BackupReport report) throws IOException {
+        InetSocketAddress server = new InetSocketAddress(InetAddress.getLoopbackAddress(), ServerStarter.freePort());
+        String address = "127.0.0.1:" + server.getPort();
+        String url = "http://" + address;
+        String varve = output.program().toString();
+        try (ServerStarter starter = new ServerStarter(processes);
+                VarveClient client = VarveClient.connect(url)) {
+            starter.start(SERVER, List.of(varve, "server", "--data", "data", "--http", address));
+            starter.await(SERVER, () -> starter.answers(url + "/readyz"));
+            LimitedCommands commands = new LimitedCommands(processes, varve, url, report, console);
+            Copies copies = new Copies(client, commands, report, sizeBytes);
+            try (Progress progress = Progress.start(console, "filling", sizeBytes, " MiB", 1 << 20)) {
+                copies.fill(progress);
+            }
+            double restoreSeconds = copies.measure();
+            Writers writers = new Writers(client, server, commands, report);
+            if (replaySeconds > 0) {
+                writers.measureReplay(replaySeconds, restoreSeconds);
+            }
+            if (seconds > 0) {
+                writers.measureRates(seconds);
+                writers.measureHolds(seconds);
+            }
+            commands.run("prune", "backup", "prune", LimitedCommands.REPOSITORY, "--keep", "1s", "--yes");
+        }
+    }
+}
