@@ -32,6 +32,7 @@ public final class BackupService {
     /** Written under this. */
     private volatile BackupProgress progress = BackupProgress.NONE;
 
+    @SuppressWarnings("exports") // Environment is exported only to some modules.
     public BackupService(ServedStore served, ReadPool pool, AuditLog audit, Environment environment) {
         this.served = served;
         this.pool = pool;
