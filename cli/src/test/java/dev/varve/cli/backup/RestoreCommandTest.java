@@ -24,8 +24,6 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
-import dev.varve.testkit.Seeds;
-import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -35,6 +33,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -104,7 +103,7 @@ class RestoreCommandTest {
 
     private static byte[] large(int bytes) {
         byte[] value = new byte[bytes];
-        Seeds.random(bytes).nextBytes(value);
+        new Random(bytes).nextBytes(value);
         return value;
     }
 
@@ -219,9 +218,15 @@ class RestoreCommandTest {
     }
 
     @Test
-    void wrongOptionsAreRefused() throws IOException {
+    void wrongOptionsAreRefused() {
+        try (Server server = Server.start(ServerOptions.builder(shared.resolve("unused")))) {
+            refuseWrongOptions("--into=" + server.url());
+        }
+        assertThat(directory).isEmptyDirectory();
+    }
+
+    private void refuseWrongOptions(String into) {
         String data = "--data=" + data();
-        String into = "--into=http://127.0.0.1:" + FreePort.find();
         Map.of(
                         List.<String>of(), "Give either --data",
                         List.of(data, into), "Give either --data",
@@ -238,7 +243,6 @@ class RestoreCommandTest {
                             .isEqualTo(ExitCode.USAGE);
                     assertThat(shell.err()).contains(message);
                 });
-        assertThat(directory).isEmptyDirectory();
     }
 
     private static void writeOtherKeys(Server server) {

@@ -94,7 +94,7 @@ public final class StoreRestore implements Closeable {
                             + (end.lastIndex() + 1) + " with revision " + end.nextRevision());
         }
         ByteBuffer payload = entry.payload();
-        FrameCursor frames = FrameCursor.plain(payload);
+        FrameCursor frames = FrameCursor.trusted(payload); // The log verifies the checksums.
         int writes = 0;
         while (frames.next()) {
             if (frames.first() && entry.firstRevision() + writes > lastRevision) {
