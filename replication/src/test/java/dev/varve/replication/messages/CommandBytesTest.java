@@ -1,0 +1,123 @@
+package dev.varve.replication.messages;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.ComputedChange;
+import dev.varve.commands.Condition;
+import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Transaction;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Pins the bytes of every kind of condition, change, operation and answer, and the fingerprints that stores remember.
+ * Released nodes read and write these bytes, so a line of the golden file never changes.
+ */
+class CommandBytesTest {
+
+    private static final byte[] K = "k".getBytes(UTF_8);
+    private static final byte[] L = "l".getBytes(UTF_8);
+    private static final byte[] V = "v".getBytes(UTF_8);
+
+    private final Map<String, String> found = new LinkedHashMap<>();
+
+    @Test
+    void theBytesAreThoseThatReleasedNodesKnow() throws IOException {
+        writes();
+        operations();
+        answers();
+        StringBuilder lines = new StringBuilder();
+        found.forEach((name, hex) -> lines.append(name).append(": ").append(hex).append('\n'));
+        assertThat(lines.toString()).isEqualTo(Files.readString(Path.of("src/test/resources/golden/commands.txt")));
+    }
+
+    private void writes() {
+        write("exists", Command.putIfPresent(K, V));
+        write("absent", Command.putIfAbsent(K, V));
+        write("revision", Command.putIfRevision(K, V, 7));
+        write("value", Command.writeIf(List.of(new Condition.ValueIs(K, V)), new WriteBatch().delete(K)));
+        write("range", Command.write(new WriteBatch().deleteRange(KeyRange.closedOpen(K, L))));
+        write("all keys", Command.write(new WriteBatch().deleteRange(KeyRange.all())));
+        write("increment", Command.increment(K, -3));
+        write(
+                "mixed",
+                Command.put(V, V)
+                        .computing(
+                                List.of(new ComputedChange.ExpiringPut(K, V, 5), new ComputedChange.Increment(L, 1))));
+    }
+
+    private void write(String name, Command command) {
+        command(name, command);
+        note("fingerprint of " + name, RequestId.ofClient(K, command).mark());
+    }
+
+    private void operations() {
+        operation("get", new Operation.Get(K));
+        operation("get without value", Operation.Get.withoutValue(K));
+        for (Operation.Set.Only only : Operation.Set.Only.values()) {
+            operation("set, only " + only.ordinal(), new Operation.Set(K, V, Expiry.NEVER, only, L, true));
+        }
+        for (Expiry.Kind kind : Expiry.Kind.values()) {
+            operation("set, expiry " + kind.ordinal(), new Operation.Set(K, V, new Expiry(kind, 9)));
+        }
+        operation("set all", new Operation.SetAllIfAbsent(List.of(K, L), List.of(V, K)));
+        operation("append", new Operation.Append(K, V));
+        operation("write at", new Operation.WriteAt(K, 3, V));
+        operation("add", new Operation.Add(K, -2));
+        operation("add decimal", new Operation.AddDecimal(K, new BigDecimal("-1.25")));
+        operation("delete", new Operation.Delete(K, null));
+        operation("delete with value", new Operation.Delete(K, V, true));
+        operation("delete all", new Operation.DeleteAll(), new Operation.Add(K, 1));
+        for (Operation.Expire.Deadlines only : Operation.Expire.Deadlines.values()) {
+            operation("expire, only " + only.ordinal(), new Operation.Expire(K, Expiry.in(4), only, V));
+        }
+        operation("copy", new Operation.Copy(K, L, true, false));
+        command("named by a node", Command.put(K, V).named(RequestId.ofNode(1, 2, 3)));
+    }
+
+    private void operation(String name, Operation... operations) {
+        command("operation " + name, Command.transact(List.of(), new Transaction(List.of(operations), 1000)));
+    }
+
+    private void command(String name, Command command) {
+        byte[] bytes = CommandCodec.encode(new CommandCodec.Forwarded(5, command));
+        note(name, bytes);
+        assertThat(CommandCodec.encode(CommandCodec.decode(bytes))).as(name).isEqualTo(bytes);
+    }
+
+    private void answers() {
+        note("committed", CommandCodec.encode(new CommandCodec.Answer.Committed(7)));
+        note("counted", CommandCodec.encode(new CommandCodec.Answer.Committed(7, new long[] {-4})));
+        for (Result.Failure failure : Result.Failure.values()) {
+            List<Result> results = List.of(new Result(null, 2, V), new Result(failure, 0, null));
+            note(
+                    "results, failure " + failure.ordinal(),
+                    CommandCodec.encode(new CommandCodec.Answer.Committed(7, new long[0], results)));
+        }
+        note("condition failed", CommandCodec.encode(new CommandCodec.Answer.ConditionFailed(1, 7)));
+        for (StoreException.Kind kind : StoreException.Kind.values()) {
+            note(
+                    "failed " + kind.ordinal(),
+                    CommandCodec.encode(new CommandCodec.Answer.Failed(new StoreException(kind, "m"))));
+        }
+    }
+
+    private void note(String name, byte[] bytes) {
+        found.put(name, HexFormat.of().formatHex(bytes));
+    }
+}
