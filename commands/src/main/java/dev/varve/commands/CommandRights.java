@@ -1,10 +1,13 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -27,42 +30,53 @@ public final class CommandRights {
         if (user == null) {
             return unauthenticated();
         }
-        Right.Kind ofCondition = command.transaction() == null ? Right.Kind.WRITE : Right.Kind.READ;
+        Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT ? Right.Kind.WRITE : Right.Kind.READ;
         for (Condition condition : command.conditions()) {
             if (!user.may(ofCondition, condition.key())) {
                 return refusal(user, ofCondition, condition.key());
             }
         }
-        for (Mutation mutation : command.effects().mutations()) {
-            switch (mutation) {
-                case Mutation.OfKey change -> {
-                    if (!user.may(Right.Kind.WRITE, change.key())) {
-                        return refusal(user, Right.Kind.WRITE, change.key());
-                    }
-                }
-                case Mutation.DeleteRange delete -> {
-                    if (!user.may(Right.Kind.WRITE, delete.range())) {
-                        byte[] start = delete.range().start();
-                        return start == null
-                                ? new StoreException(
-                                        StoreException.Kind.NOT_ALLOWED,
-                                        "user '" + user.name() + "' may not write all keys; nothing was written")
-                                : refusal(user, Right.Kind.WRITE, start);
-                    }
-                }
+        for (Mutation mutation : command.changes().mutations()) {
+            if (mutation instanceof Mutation.OfKey change && !user.may(Right.Kind.WRITE, change.key())) {
+                return refusal(user, Right.Kind.WRITE, change.key());
             }
         }
-        for (ComputedChange change : command.computed()) {
-            boolean onlyReads = change instanceof ComputedChange.Involved involved && !involved.writes();
-            Right.Kind needed = onlyReads ? Right.Kind.READ : Right.Kind.WRITE;
-            if (!user.may(needed, change.key())) {
-                return refusal(user, needed, change.key());
+        for (KeyRange range : command.ranges()) {
+            if (!user.may(Right.Kind.WRITE, range)) {
+                byte[] start = range.start();
+                return notAllowed(user, start == null ? "write all keys" : "write \"" + shown(start) + "\"");
+            }
+        }
+        for (Operation operation : command.operations()) {
+            StoreException refusal = refusal(user, Right.Kind.WRITE, operation.changedKeys());
+            refusal = refusal == null ? refusal(user, Right.Kind.READ, operation.keys()) : refusal;
+            if (refusal != null) {
+                return refusal;
             }
         }
         return null;
     }
 
-    /** Returns why a user may not administer the cluster, or null; see {@link #refusal}. */
+    private static @Nullable StoreException refusal(User user, Right.Kind needed, List<byte[]> keys) {
+        for (byte[] key : keys) {
+            if (!user.may(needed, key)) {
+                return refusal(user, needed, key);
+            }
+        }
+        return null;
+    }
+
+    /** Returns why a user may not read or write a key, or null. */
+    static @Nullable StoreException refusal(@Nullable User user, Right.Kind needed, byte[] key) {
+        if (user == null) {
+            return unauthenticated();
+        }
+        return user.may(needed, key)
+                ? null
+                : notAllowed(user, needed.name().toLowerCase(Locale.ROOT) + " \"" + shown(key) + "\"");
+    }
+
+    /** Returns why a user may not administer the cluster, or null; see {@link #refusal(User, Command)}. */
     public static @Nullable StoreException administration(@Nullable User user) {
         if (user == null) {
             return unauthenticated();
@@ -80,11 +94,10 @@ public final class CommandRights {
                 "the user or the secret was removed, or the secret has expired; nothing was changed");
     }
 
-    private static StoreException refusal(User user, Right.Kind needed, byte[] key) {
+    private static StoreException notAllowed(User user, String action) {
         return new StoreException(
                 StoreException.Kind.NOT_ALLOWED,
-                "user '" + user.name() + "' may not " + needed.name().toLowerCase(Locale.ROOT) + " \"" + shown(key)
-                        + "\"; nothing was written");
+                "user '" + user.name() + "' may not " + action + "; nothing was written");
     }
 
     /** Returns a key for a message. */

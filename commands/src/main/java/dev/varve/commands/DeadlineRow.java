@@ -5,9 +5,9 @@ import java.util.Arrays;
 
 /**
  * A row of the system keyspace that has the deadline of a key. These rows are in the order of their deadlines, so the
- * leader finds the keys that end next. {@code docs/formats/requests.md} describes the format.
+ * leader finds the keys that expire next. {@code docs/formats/requests.md} describes the format.
  */
-final class DeadlineRow {
+public final class DeadlineRow {
 
     private static final byte TABLE = 4;
 
@@ -19,7 +19,7 @@ final class DeadlineRow {
     private DeadlineRow() {}
 
     /** Returns the row of a key. Without a key, returns the lower bound of all rows with this deadline. */
-    static byte[] of(long deadlineMicros, byte... key) {
+    public static byte[] of(long deadlineMicros, byte... key) {
         return ByteBuffer.allocate(KEY_OFFSET + key.length)
                 .put(TABLE)
                 .putLong(deadlineMicros)
@@ -27,12 +27,18 @@ final class DeadlineRow {
                 .array();
     }
 
-    static long deadlineMicros(byte[] row) {
+    /** Returns the deadline that a row has. */
+    public static long deadlineMicros(byte[] row) {
         return ByteBuffer.wrap(row).getLong(1);
     }
 
     /** Returns the key whose deadline a row has. */
-    static byte[] key(byte[] row) {
+    public static byte[] key(byte[] row) {
         return Arrays.copyOfRange(row, KEY_OFFSET, row.length);
+    }
+
+    /** Returns the lower bound of the rows that follow a row. */
+    static byte[] after(byte[] row) {
+        return Arrays.copyOf(row, row.length + 1);
     }
 }

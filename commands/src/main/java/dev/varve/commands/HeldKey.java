@@ -52,10 +52,9 @@ class HeldKey implements Comparable<HeldKey> {
         return false;
     }
 
-    /** Returns the key that a condition names. */
-    static HeldKey of(Condition condition) {
-        byte[] key = condition.key();
-        return condition instanceof Condition.OnRequest ? new Row(key) : new HeldKey(key);
+    /** Returns the key of a row in the system keyspace. */
+    static HeldKey row(byte[] key) {
+        return new Row(key);
     }
 
     /** Returns the key of a request's row, or the key that stands for all rows of its slot. */
@@ -64,31 +63,8 @@ class HeldKey implements Comparable<HeldKey> {
         return new Row(slot == null ? note.key() : slot.bytes());
     }
 
-    /** Returns a key that a pending range delete removes. */
-    static HeldKey removed(byte[] key, PendingCommand remover) {
-        HeldKey held = new HeldKey(key);
-        held.writer = remover;
-        return held;
-    }
-
     boolean isFree() {
         return writer == null && queue == null;
-    }
-
-    /**
-     * Decides a condition on this key from the pending write. Returns null if the answer is only known after its
-     * commit. Requires a pending write.
-     */
-    @Nullable
-    ConditionResult pendingFinding(Condition condition) {
-        return switch (condition) {
-            case Condition.Exists e -> new ConditionResult(last != null, 0);
-            case Condition.Absent a -> new ConditionResult(last == null, 0);
-            case Condition.RevisionIs r -> last != null ? null : new ConditionResult(false, 0);
-            case Condition.ValueIs v -> last != null ? null : new ConditionResult(false, 0);
-            case Condition.Reads read -> ConditionResult.of(read.found(last));
-            case Condition.OnRequest r -> null;
-        };
     }
 
     @Override

@@ -3,40 +3,54 @@ package dev.varve.commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.OwnedThread;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ends keys when cluster time reaches their deadline, on the node that leads. A thread waits for the earliest
- * {@linkplain DeadlineRow deadline row}, and submits a command that ends up to {@value #KEYS_MAX} keys. Only one such
- * command is in progress at a time. The sequencer decides each key by itself, so a renewal in time wins. Thread-safe.
+ * Deletes keys when cluster time reaches their deadline, on the node that leads. A thread waits for the earliest
+ * {@linkplain DeadlineRow deadline row}, and submits {@link EndKeys} for up to {@value #ROWS_IN_FLIGHT} rows at a time.
+ * In between, it deletes the rows that the {@link DeadlineSweep} finds. Thread-safe.
  */
 public final class KeyExpiry implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(KeyExpiry.class);
-    private static final int KEYS_MAX = 1000;
+
+    /** Other writes wait while the sequencer decides the rows of one command. */
+    private static final int COMMAND_ROWS = 250;
+
+    private static final int ROWS_IN_FLIGHT = 4 * COMMAND_ROWS;
     private static final long NEVER = Long.MAX_VALUE;
 
     /** Cluster time goes on while the machine sleeps, and the timer of a thread does not. */
     private static final long CHECK_MICROS = 500_000;
 
-    /** Keys that end at about the same time share a command. */
+    /** Keys that expire at about the same time share a command. */
     private static final long GATHER_MILLIS = 5;
 
-    /** Pause before another attempt to end keys that were in use, or could not be read. */
+    /** Pause before another attempt to delete keys that were in use, or could not be read. */
     private static final long RETRY_MILLIS = 200;
+
+    /**
+     * What a leader knows of deadlines.
+     *
+     * @param keys the keys with a deadline, as the last complete sweep has counted them
+     * @param expired the keys that this node has deleted at their deadline since its start
+     * @param backlogMicros how long ago the earliest key expired that is not deleted yet; 0 if there is none
+     */
+    public record Stats(long keys, long expired, long backlogMicros) {}
 
     private final StateReader state;
     private final WriteSequencer sequencer;
+    private final DeadlineSweep sweep;
     private final OwnedThread thread = new OwnedThread("varve-expiry", this::run);
+    private final AtomicLong expired = new AtomicLong();
     private volatile boolean leads = true;
+    private volatile boolean sweeps = true;
 
     /** Whether the last attempt failed, which is logged once. Used by the thread alone. */
     private boolean troubled;
@@ -44,15 +58,16 @@ public final class KeyExpiry implements AutoCloseable {
     /** No row has an earlier deadline, except those that the thread is looking at. */
     private final AtomicLong next = new AtomicLong();
 
-    /** Whether the thread is looking at rows. */
-    private volatile boolean looks;
+    /** The deadline of the rows that the thread is looking at, or {@link #NEVER}. */
+    private volatile long looksAt = NEVER;
 
     KeyExpiry(StateReader state, WriteSequencer sequencer) {
         this.state = state;
         this.sequencer = sequencer;
+        this.sweep = new DeadlineSweep(state);
     }
 
-    /** Starts to end keys. Called once, when the state can be read. */
+    /** Starts to delete keys. Called once, when the state can be read. */
     public void start() {
         thread.start();
     }
@@ -62,13 +77,23 @@ public final class KeyExpiry implements AutoCloseable {
         expect(0);
     }
 
-    /** Returns whether the deadline of some keys has passed, and they have not ended yet. */
+    /** Leaves stale rows in place until their deadline, which matters to tests that predict each revision. */
+    public void stopSweeps() {
+        sweeps = false;
+    }
+
+    /** Returns whether the deadline of some keys has passed, and they are not deleted yet. */
     public boolean isBehind() {
-        return isDue() || looks || isDue(); // Rows are due again before the thread has finished looking at them.
+        return isDue() || looksAt != NEVER || isDue(); // Rows are due again before the thread has finished with them.
     }
 
     private boolean isDue() {
         return next.get() <= state.clusterMicros();
+    }
+
+    Stats stats() {
+        long earliest = Math.min(looksAt == 0 ? NEVER : looksAt, next.get() == 0 ? NEVER : next.get());
+        return new Stats(sweep.keys(), expired.get(), Math.max(0, state.clusterMicros() - earliest));
     }
 
     /** Called when the sequencer has begun to decide commands. */
@@ -83,8 +108,15 @@ public final class KeyExpiry implements AutoCloseable {
         next.set(NEVER);
     }
 
-    /** Called when a write with this deadline is visible. */
-    void expect(long deadlineMicros) {
+    /** Called when a write is visible. */
+    void committed(Effects effects) {
+        expect(effects.earliestMicros());
+        if (effects.expired() > 0) {
+            expired.addAndGet(effects.expired());
+        }
+    }
+
+    private void expect(long deadlineMicros) {
         if (deadlineMicros < next.get() && leads) {
             next.accumulateAndGet(deadlineMicros, Math::min);
             thread.wake();
@@ -92,34 +124,58 @@ public final class KeyExpiry implements AutoCloseable {
     }
 
     private void run() {
+        boolean all = true;
         while (!thread.isStopping()) {
             long deadline = next.get();
-            long left = deadline - state.clusterMicros();
-            if (left > 0) {
-                thread.await(deadline == NEVER ? NEVER : TimeUnit.MICROSECONDS.toNanos(Math.min(left, CHECK_MICROS)));
-            } else {
-                looks = true;
-                boolean all = endDue(deadline);
-                looks = false;
+            long now = state.clusterMicros();
+            long sweepMicros = sweeps ? sweep.dueMicros() : NEVER;
+            if (deadline == NEVER) {
+                sweep.reset();
+                thread.await(NEVER);
+            } else if (deadline <= now) {
+                looksAt = deadline;
+                all = endDue(deadline, !all);
+                looksAt = NEVER;
+                sweepIfDue();
                 thread.pause(TimeUnit.MILLISECONDS.toNanos(all ? GATHER_MILLIS : RETRY_MILLIS));
+            } else if (sweepMicros <= now) {
+                sweepIfDue();
+            } else {
+                thread.await(
+                        TimeUnit.MICROSECONDS.toNanos(Math.min(Math.min(deadline, sweepMicros) - now, CHECK_MICROS)));
             }
         }
     }
 
-    /** Ends all keys whose deadline has passed. Returns false if some of them stay for now. */
-    private boolean endDue(long first) {
+    private void sweepIfDue() {
+        try {
+            if (sweeps && sweep.dueMicros() <= state.clusterMicros()) {
+                List<byte[]> stale = sweep.step(ROWS_IN_FLIGHT);
+                if (!end(stale, false)) {
+                    end(stale, true);
+                }
+            }
+        } catch (StoreException e) {
+            logger.debug("cannot read the rows of deadlines; the sweep tries again later", e);
+        }
+    }
+
+    /** Deletes all keys whose deadline has passed. Returns false if some of them stay for now. */
+    private boolean endDue(long first, boolean waits) {
         byte[] now = DeadlineRow.of(state.clusterMicros() + 1);
         byte[] from = DeadlineRow.of(first);
         next.compareAndSet(first, NEVER);
         try {
             boolean all = true;
-            List<byte[]> due = state.noteKeys(from, now, KEYS_MAX);
-            for (; !due.isEmpty() && leads; due = state.noteKeys(from, now, KEYS_MAX)) {
-                if (!end(due)) {
+            List<byte[]> due = state.noteKeys(from, now, ROWS_IN_FLIGHT);
+            for (; !due.isEmpty() && leads; due = state.noteKeys(from, now, ROWS_IN_FLIGHT)) {
+                looksAt = DeadlineRow.deadlineMicros(due.getFirst());
+                due.forEach(this::warmUp);
+                if (!end(due, false) && !(waits && end(due, true))) {
                     all = false;
-                    expect(DeadlineRow.deadlineMicros(due.getFirst()));
+                    expect(looksAt);
                 }
-                from = Arrays.copyOf(due.getLast(), due.getLast().length + 1); // The first row behind it.
+                from = DeadlineRow.after(due.getLast());
             }
             for (byte[] later : state.noteKeys(now, DeadlineRow.END, 1)) {
                 expect(DeadlineRow.deadlineMicros(later));
@@ -136,62 +192,37 @@ public final class KeyExpiry implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the command that ends the keys of some rows. Reads their present deadlines here, since other writes wait
-     * while the sequencer decides. Must not be called again before the sequencer has decided the command.
-     */
-    Command command(List<byte[]> due) {
-        sequencer.observe(due.stream().map(DeadlineRow::key).toList());
-        List<ComputedChange> ends = new ArrayList<>(due.size());
-        for (byte[] row : due) {
-            byte[] key = DeadlineRow.key(row);
-            try {
-                long found = state.version(key).deadlineMicros();
-                ends.add(new ComputedChange.Expire(key, DeadlineRow.deadlineMicros(row), found));
-            } catch (StoreException e) {
-                // A damaged table must not keep other keys alive.
-            }
+    /** Reads the key of a row, so that the sequencer finds it in memory. */
+    private void warmUp(byte[] row) {
+        try {
+            state.version(DeadlineRow.key(row), false);
+        } catch (StoreException e) {
+            // The key stays, and the others expire.
         }
-        return Command.expire(ends);
     }
 
-    /** Ends the keys of some rows. Returns false if some of them stay. */
-    private boolean end(List<byte[]> due) {
-        Command command = command(due);
-        int readable = command.computed().size();
-        if (readable == 0) {
-            return false;
+    /** Submits {@link EndKeys} for some rows, and waits for the outcome. Returns false if some of them stay. */
+    private boolean end(List<byte[]> rows, boolean waits) {
+        AtomicInteger open = new AtomicInteger(Math.ceilDiv(rows.size(), COMMAND_ROWS));
+        AtomicBoolean all = new AtomicBoolean(true);
+        for (int from = 0; from < rows.size(); from += COMMAND_ROWS) {
+            EndKeys end = new EndKeys(rows.subList(from, Math.min(rows.size(), from + COMMAND_ROWS)), waits);
+            sequencer.submit(new Write().add(end).command(Sender.SYSTEM), Durability.MAJORITY, outcome -> {
+                if (!(outcome instanceof Outcome.Committed done)
+                        || done.results().getFirst().number() > 0) {
+                    all.set(false);
+                }
+                open.decrementAndGet();
+                thread.wake();
+            });
         }
-        CompletableFuture<Long> left = new CompletableFuture<>();
-        sequencer.submit(command, Durability.MAJORITY, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                left.complete(counters[0]);
-                thread.wake();
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                throw new IllegalStateException("the end of keys has no conditions");
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                left.completeExceptionally(failure);
-                thread.wake();
-            }
-        });
-        while (!left.isDone() && !thread.isStopping()) {
+        while (open.get() > 0 && !thread.isStopping()) {
             thread.await(NEVER);
         }
-        try {
-            return left.getNow(1L) == 0 && readable == due.size();
-        } catch (CompletionException e) {
-            return false;
-        }
+        return open.get() == 0 && all.get();
     }
 
-    /** Ends no more keys, and waits for the thread. */
+    /** Deletes no more keys, and waits for the thread. */
     @Override
     public void close() {
         thread.stop();

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides the commands for a store that belongs to no cluster, and writes the results to its log. Also ends keys at
+ * Decides the commands for a store that belongs to no cluster, and writes the results to its log. Also deletes keys at
  * their deadline, and logs the time while nobody writes. All writes to the store must go through this object.
  * Thread-safe.
  */
@@ -35,6 +35,8 @@ public final class LocalSequencer implements AutoCloseable {
 
     private final Store store;
     private final Users users;
+    private final OverdueKeys overdue;
+    private final int maxLevel;
     private final WriteSequencer sequencer;
     private final OwnedThread time = new OwnedThread("varve-time", this::keepTime);
 
@@ -53,26 +55,26 @@ public final class LocalSequencer implements AutoCloseable {
         this(store, coldReads, ClusterLevel.HIGHEST);
     }
 
-    /** @param newLevel the level that a new store gets with its first write */
-    public LocalSequencer(Store store, Executor coldReads, int newLevel) {
+    /** @param maxLevel the level that a new store gets with its first write, and that deadlines may give a store */
+    public LocalSequencer(Store store, Executor coldReads, int maxLevel) {
         this.store = store;
+        this.maxLevel = maxLevel;
+        this.overdue = OverdueKeys.ofSingle(store, maxLevel);
         Log log = store.state().log();
         boolean isNew = log.lastIndex() == 1 && log.recovered().records() == 0;
-        this.levelDue = new AtomicInteger(isNew ? newLevel : 0);
+        this.levelDue = new AtomicInteger(isNew ? maxLevel : 0);
         this.users = new Users(store.state(), log.clock()::micros, coldReads);
         this.sequencer = new WriteSequencer(
-                StateReader.of(store, log.clock()::steadyMicros, users),
-                this::prepare,
-                coldReads,
-                SequencerLimits.defaults());
+                new StoredState(store, users, overdue), this::prepare, coldReads, SequencerLimits.defaults());
         StoreOptions limits = store.options();
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
+        raiseForDeadlines();
         time.start();
         sequencer.expiry().start();
     }
 
     /** Submits a command; see {@link WriteSequencer#submit}. */
-    public void submit(Command command, Durability durability, CommandCallback callback) {
+    public void submit(Command command, Durability durability, Consumer<Outcome> callback) {
         int level = command.level();
         if (level > store.state().clusterLevel()) {
             jumpFirst(); // A deadline that was computed before the jump would come too early.
@@ -119,8 +121,43 @@ public final class LocalSequencer implements AutoCloseable {
 
     private void keepTime() {
         while (time.pause(TIME_NANOS)) {
+            raiseForDeadlines();
             logTime();
         }
+    }
+
+    /** Gives a store that has deadlines the level at which every version hides overdue keys. */
+    private void raiseForDeadlines() {
+        int level = store.state().clusterLevel();
+        try {
+            if (level >= ClusterLevel.DEADLINES
+                    && level < ClusterLevel.EXPIRY
+                    && maxLevel >= ClusterLevel.EXPIRY
+                    && overdue.hasDeadlines()) {
+                raise(ClusterLevel.EXPIRY, failure -> {});
+            }
+        } catch (StoreException e) {
+            logger.warn("cannot raise the level for the keys with a deadline; trying again soon", e);
+        }
+    }
+
+    /**
+     * Logs that the deadlines up to a time have passed. If the store cannot write, its clock alone decides.
+     *
+     * @param then runs when readers see that; must not block
+     */
+    public void passTime(long micros, Runnable then) {
+        sequencer.submit(Command.logTime(micros), Durability.MAJORITY, outcome -> {
+            if (outcome instanceof Outcome.Failed) {
+                overdue.assumeTime();
+            }
+            then.run();
+        });
+    }
+
+    /** Returns what hides overdue keys from readers. */
+    public OverdueKeys overdue() {
+        return overdue;
     }
 
     /** Writes the time if nobody else writes, see {@link ClusterTime#isDue}. Another attempt follows in any case. */
@@ -156,7 +193,7 @@ public final class LocalSequencer implements AutoCloseable {
         return sequencer.stats().commandsInFlight() > 0;
     }
 
-    /** Returns what ends keys when their deadline has passed. */
+    /** Returns what deletes keys when their deadline has passed. */
     public KeyExpiry expiry() {
         return sequencer.expiry();
     }

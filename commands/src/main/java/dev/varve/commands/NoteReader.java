@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** Reads rows of the system keyspace of a store. Thread-safe. */
 final class NoteReader {
@@ -24,24 +23,19 @@ final class NoteReader {
         this.state = store.state();
     }
 
-    /** Looks up a row without reading the disk. */
-    Lookup lookup(byte[] key) {
+    /**
+     * Looks up a row.
+     *
+     * @param revision a registered revision, or the largest number for now
+     * @param resident true to answer {@link Lookup#COLD} instead of waiting for the disk
+     */
+    Lookup lookup(byte[] key, long revision, boolean resident) {
         try {
-            StateMachine.Found found = state.get(Frames.SYSTEM, key, Long.MAX_VALUE, true);
+            StateMachine.Found found = state.get(Frames.SYSTEM, key, revision, resident);
             if (found == null) {
                 return Lookup.ABSENT;
             }
             return found.isCold() ? Lookup.COLD : Lookup.found(new Entry(key, found.value(), found.revision()));
-        } catch (IOException e) {
-            throw failure(e);
-        }
-    }
-
-    @Nullable
-    Entry read(byte[] key) {
-        try {
-            StateMachine.Found found = state.get(Frames.SYSTEM, key, Long.MAX_VALUE, false);
-            return found == null ? null : new Entry(key, found.value(), found.revision());
         } catch (IOException e) {
             throw failure(e);
         }

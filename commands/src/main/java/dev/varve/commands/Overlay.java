@@ -6,7 +6,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -21,16 +21,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <h2>Waiting</h2>
  *
- * A waiting command is queued on every key that it names. A later command that names one of these keys queues behind
- * it. All other commands proceed. A range that a command deletes stands for every key in it. Two properties follow:
+ * A waiting command is queued on every key that it names or has used. It <em>owns</em> a key while it is first in that
+ * key's queue. A later command that names one of these keys queues after it. All other commands proceed. A range that a
+ * command deletes stands for every key in it. Two properties follow:
  *
  * <ul>
- * <li><em>Results of reads stay valid.</em> While a command is first in the queue of a key, no other command writes
- *     that key. So the result of a cold read still holds when the command is decided. Each condition waits at most
- *     twice: for a commit, then for a read.
- * <li><em>No deadlock.</em> A command enters the queues of all its keys under one lock hold. So every queue is in order
- *     of arrival, and a command waits only for commands that arrived earlier. The earliest command waits for no other
- *     command, only for reads and commits, which finish on their own.
+ * <li><em>Results of reads stay valid.</em> No other command writes an owned key. So what a slow run has read still
+ *     holds when its command is decided.
+ * <li><em>No deadlock.</em> A command enters the queues of all its keys under one lock hold. Later it only takes over
+ *     keys on which nobody is queued, or it leaves all queues and enters them again. So every queue is in order of
+ *     entry, and a command waits only for commands that entered earlier. The earliest one waits for no other command,
+ *     only for reads and commits, which finish on their own.
  * </ul>
  *
  * <p>Invariant: a key is in the overlay exactly while it has a pending write or a waiting command.
@@ -45,66 +46,57 @@ final class Overlay {
     /** Waiting commands that delete ranges, in order of arrival. */
     private final List<PendingCommand> waitingRemovers = new ArrayList<>();
 
-    /** The keys of the last call of {@link #observe} that no write has changed since. */
-    private Set<HeldKey> unchanged = Set.of();
+    /** All waiting commands, in the order of their entry. Some name no key. */
+    private final Set<PendingCommand> waiting = new LinkedHashSet<>();
 
     /**
-     * Returns the state of a key after the newest pending write. Returns null if the key has neither a pending write
-     * nor a waiting command.
+     * Lets a run use a key: copies the newest pending write of the key into it. Returns false if another command is
+     * ahead on the key.
+     *
+     * @param takesOver whether the command becomes the owner of a key on which nobody is queued, as a slow run needs
      */
-    @Nullable
-    HeldKey find(Condition condition) {
-        HeldKey held = named(HeldKey.of(condition));
-        byte[] key = condition.key();
-        PendingCommand remover = condition instanceof Condition.OnRequest ? null : lastRemover(key);
-        boolean writtenLater =
-                remover != null && held != null && held.writer != null && held.writer.sequence >= remover.sequence;
-        return remover == null || writtenLater ? held : HeldKey.removed(key, remover);
+    boolean use(PendingCommand command, HeldKey key, boolean takesOver) {
+        HeldKey held = named(key);
+        ArrayDeque<PendingCommand> queue = held == null ? null : held.queue;
+        boolean owned =
+                command.waiting && ((queue != null && queue.peekFirst() == command) || contains(command.ranges, key));
+        if (!owned && (queue != null || isInWaitingRange(key))) {
+            return false;
+        }
+        if (!owned && takesOver) {
+            enqueue(command, new HeldKey(key.key), command.queuedOn); // Rows are named in advance.
+        }
+        PendingCommand writer = held == null ? null : held.writer;
+        key.writer = PendingCommand.later(writer, lastRemover(key));
+        key.last = held != null && key.writer == writer ? held.last : null;
+        return true;
     }
 
-    /**
-     * Notes from now on which of these keys change, so that their state can be read without the lock. A key with a
-     * pending write counts as changed, since the applied state may not include that write yet.
-     */
-    void observe(List<byte[]> observed) {
-        unchanged = HashSet.newHashSet(observed.size());
-        for (byte[] key : observed) {
-            HeldKey probe = new HeldKey(key);
-            HeldKey held = named(probe);
-            if ((held == null || held.writer == null) && lastRemover(key) == null) {
-                unchanged.add(probe);
+    private boolean isInWaitingRange(HeldKey key) {
+        for (PendingCommand remover : waitingRemovers) {
+            if (contains(remover.ranges, key)) {
+                return true;
             }
         }
+        return false;
     }
 
-    /** Notes what a write changes. Called before it is proposed, because it may be committed at once. */
-    void noteChanges(PendingCommand write) {
-        if (unchanged.isEmpty()) {
-            return;
-        }
-        for (Mutation mutation : write.effects().mutations()) {
-            switch (mutation) {
-                case Mutation.OfKey change -> unchanged.remove(new HeldKey(change.key()));
-                case Mutation.DeleteRange delete ->
-                    unchanged.removeIf(held -> delete.range().contains(held.key));
+    private static boolean contains(List<KeyRange> ranges, HeldKey key) {
+        for (KeyRange range : ranges) {
+            if (!key.isRow() && range.contains(key.key)) {
+                return true;
             }
         }
-    }
-
-    /** Returns the observed keys that have not changed, and observes them no longer. */
-    Set<HeldKey> takeUnchanged() {
-        Set<HeldKey> taken = unchanged;
-        unchanged = Set.of();
-        return taken;
+        return false;
     }
 
     private @Nullable HeldKey named(HeldKey probe) {
         return keys.isEmpty() ? null : keys.get(probe);
     }
 
-    private @Nullable PendingCommand lastRemover(byte[] key) {
+    private @Nullable PendingCommand lastRemover(HeldKey key) {
         for (int i = removers.size() - 1; i >= 0; i--) {
-            if (removers.get(i).removes(key)) {
+            if (contains(removers.get(i).deleted, key)) {
                 return removers.get(i);
             }
         }
@@ -115,13 +107,17 @@ final class Overlay {
         return keys.size();
     }
 
+    /** Returns how many commands wait. */
+    int waiting() {
+        return waiting.size();
+    }
+
     /** Adds the effects of a write that was just proposed. */
     void enter(PendingCommand write) {
-        List<Mutation> mutations = write.effects().mutations();
-        boolean removes = !write.ranges.isEmpty() && !mutations.isEmpty();
-        RequestRecord note = write.note;
-        HeldKey[] written =
-                new HeldKey[mutations.size() - (removes ? write.ranges.size() : 0) + (note == null ? 0 : 1)];
+        List<Mutation> mutations = write.effects().changes().mutations();
+        boolean removes = !write.deleted.isEmpty();
+        RequestRecord note = write.effects().note();
+        HeldKey[] written = new HeldKey[mutations.size() - write.deleted.size() + (note == null ? 0 : 1)];
         int n = 0;
         // The keys that a later range of this write may remove.
         NavigableMap<byte[], HeldKey> set = removes ? new TreeMap<>(Arrays::compareUnsigned) : null;
@@ -149,6 +145,7 @@ final class Overlay {
             written[n] = held;
         }
         write.written = written;
+        write.inOverlay = true;
         if (removes) {
             removers.add(write);
         }
@@ -172,39 +169,29 @@ final class Overlay {
                 dropIfFree(held);
             }
         }
-        if (!write.ranges.isEmpty()) {
+        if (!write.deleted.isEmpty()) {
             removers.remove(write);
         }
     }
 
     /** Returns whether another command waits for a key that this command names. */
     boolean hasWaiting(PendingCommand command) {
+        if (waiting.isEmpty()) {
+            return false;
+        }
+        List<HeldKey> named = command.keys();
+        for (HeldKey key : named) {
+            HeldKey held = named(key);
+            if (held != null && held.queue != null) {
+                return true;
+            }
+        }
         for (PendingCommand remover : waitingRemovers) {
-            if (meet(command, remover)) {
-                return true;
-            }
-        }
-        for (Condition condition : command.conditions) {
-            if (hasWaiting(HeldKey.of(condition))) {
-                return true;
-            }
-        }
-        for (Mutation mutation : command.command.effects().mutations()) {
-            if (mutation instanceof Mutation.OfKey change && hasWaiting(new HeldKey(change.key()))) {
+            if (meet(command, named, remover)) {
                 return true;
             }
         }
         return !waitingIn(command.ranges).isEmpty();
-    }
-
-    /** Returns whether a command waits for a key. */
-    boolean isAwaited(HeldKey probe) {
-        return hasWaiting(probe) || waitingRemovers.stream().anyMatch(remover -> remover.removes(probe.key));
-    }
-
-    private boolean hasWaiting(HeldKey probe) {
-        HeldKey held = named(probe);
-        return held != null && held.queue != null;
     }
 
     /**
@@ -215,47 +202,27 @@ final class Overlay {
         return ranges.isEmpty()
                 ? List.of()
                 : keys.values().stream()
-                        .filter(held -> held.queue != null
-                                && !held.isRow()
-                                && ranges.stream().anyMatch(range -> range.contains(held.key)))
+                        .filter(held -> held.queue != null && contains(ranges, held))
                         .toList();
     }
 
     /** Returns whether a command names a key in one of the ranges that another command deletes. */
-    private static boolean meet(PendingCommand command, PendingCommand remover) {
-        for (Condition condition : command.conditions) {
-            if (!(condition instanceof Condition.OnRequest) && remover.removes(condition.key())) {
-                return true;
-            }
-        }
-        for (Mutation mutation : command.command.effects().mutations()) {
-            boolean met = switch (mutation) {
-                case Mutation.OfKey change -> remover.removes(change.key());
-                case Mutation.DeleteRange delete -> remover.ranges.stream().anyMatch(delete.range()::overlaps);
-            };
-            if (met) {
-                return true;
-            }
-        }
-        return false;
+    private static boolean meet(PendingCommand command, List<HeldKey> named, PendingCommand remover) {
+        return named.stream().anyMatch(key -> contains(remover.ranges, key))
+                || command.ranges.stream()
+                        .anyMatch(range -> remover.ranges.stream().anyMatch(range::overlaps));
     }
 
-    /** Queues a command on every key that it names. */
+    /** Queues a command on every key that it names or has used. */
     void enqueue(PendingCommand command) {
+        List<HeldKey> named = command.keys();
         List<HeldKey> queuedOn = new ArrayList<>();
-        for (Condition condition : command.conditions) {
-            enqueue(command, HeldKey.of(condition), queuedOn);
-        }
-        for (Mutation mutation : command.command.effects().mutations()) {
-            if (mutation instanceof Mutation.OfKey change) {
-                enqueue(command, new HeldKey(change.key()), queuedOn);
-            }
-        }
+        named.forEach(key -> enqueue(command, key, queuedOn));
         for (HeldKey held : waitingIn(command.ranges)) {
             enqueue(command, held, queuedOn);
         }
         for (PendingCommand remover : waitingRemovers) {
-            if (meet(command, remover)) {
+            if (meet(command, named, remover)) {
                 remover.addBlocked(command);
                 command.behind++;
             }
@@ -265,6 +232,7 @@ final class Overlay {
         }
         command.queuedOn = queuedOn;
         command.waiting = true;
+        waiting.add(command);
     }
 
     private void enqueue(PendingCommand command, HeldKey key, List<HeldKey> queuedOn) {
@@ -303,6 +271,7 @@ final class Overlay {
         if (!command.ranges.isEmpty()) {
             waitingRemovers.remove(command);
         }
+        waiting.remove(command);
         endWait(command);
     }
 
@@ -312,31 +281,19 @@ final class Overlay {
         command.blocked = List.of();
     }
 
-    /** Removes everything. Returns the commands that were waiting, each once, in no particular order. */
+    /** Removes everything. Returns the commands that were waiting. */
     List<PendingCommand> clear() {
-        List<PendingCommand> waiting = new ArrayList<>();
+        List<PendingCommand> ended = List.copyOf(waiting);
+        ended.forEach(Overlay::endWait);
         for (HeldKey held : keys.values()) {
-            if (held.queue != null) {
-                for (PendingCommand command : held.queue) {
-                    endWait(command, waiting);
-                }
-            }
             held.queue = null;
             held.writer = null;
         }
-        waitingRemovers.forEach(command -> endWait(command, waiting));
+        waiting.clear();
         waitingRemovers.clear();
         removers.clear();
         keys.clear();
-        unchanged = Set.of();
-        return waiting;
-    }
-
-    private static void endWait(PendingCommand command, List<PendingCommand> ended) {
-        if (command.waiting) {
-            endWait(command);
-            ended.add(command);
-        }
+        return ended;
     }
 
     private HeldKey hold(HeldKey candidate) {

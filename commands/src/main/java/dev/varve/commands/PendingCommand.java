@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Times;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
@@ -7,15 +8,18 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command between its submission and its answer. It may first wait, queued on its keys, for reads and commits. Then
- * it is decided: its effects are proposed, or it gets a negative answer, at once or as a follower of the write on which
- * the answer is based.
+ * A command between its submission and its answer. It may first wait, queued on its keys. Then it is decided: its
+ * effects are proposed, or it is answered without a write, at once or as a follower of the write on which the answer is
+ * based.
  *
  * <p>Thread safety: the sequencer's lock guards everything except the outcome of the write. {@link #completed} writes
  * the outcome once, and {@link #ended} publishes it.
@@ -23,118 +27,111 @@ import org.jspecify.annotations.Nullable;
 final class PendingCommand implements WriteCallback {
 
     /**
-     * A negative answer that is based on a pending write.
+     * An answer that is based on a pending write.
      *
-     * @param condition the index of the failed condition; {@link #UNCHANGED} if the command had nothing to write
-     * @param writer the write that sets its key, if the answer contains the revision of that write
-     * @param revision the revision for the answer if there is no such writer
-     * @param failure why the command fails, if no condition has failed; else null
+     * @param writer the write that sets the key of a failed condition, and so has the revision for the answer; or null
      */
     record Follower(
             PendingCommand command,
-            int condition,
-            @Nullable PendingCommand writer,
-            long revision,
-            @Nullable StoreException failure) {}
-
-    /** Stands for a transaction that has changed nothing, in place of a failed condition. */
-    static final int UNCHANGED = -2;
+            Outcome answer,
+            @Nullable PendingCommand writer) {}
 
     private static final HeldKey[] NONE = {};
-    private static final WriteBatch NOTHING = new WriteBatch();
 
-    /** Stands for effects that are not encoded, or have changed since. */
-    private static final Proposer STALE = (batch, rows, durability, callback) -> () -> {};
-
-    /**
-     * Computed commands of this size are encoded before they get the lock, even if the state may turn out different.
-     */
+    /** Commands of this size are encoded only when there is memory for that, if many others are in flight. */
     private static final int LARGE_BYTES = 16 << 10;
 
-    /** Commands of this size are encoded only when there is memory for that; so are large ones among many others. */
+    /** Commands of this size are always encoded only then. */
     private static final int HUGE_BYTES = 512 << 10;
+
+    /** More counters do not fit into the row of a request from a client. */
+    private static final int REMEMBERED_COUNTERS_MAX = 16;
 
     /** A write is copied when it is encoded, and once more into an entry of the log. */
     static final int LOG_COPIES = 2;
 
-    final WriteSequencer sequencer;
+    private final WriteSequencer sequencer;
     final Command command;
-    /**
-     * All conditions: for a named request, that it was not answered before; then the command's own conditions; then the
-     * reads of its computed changes.
-     */
-    final List<Condition> conditions;
-
-    final Durability durability;
-    final CommandCallback callback;
+    private final Durability durability;
+    final Consumer<Outcome> callback;
     final long sizeBytes;
-    /** The ranges that this command deletes. */
+
+    /** The ranges that this command may delete. */
     final List<KeyRange> ranges;
 
-    /** Whether the command is queued on its keys. */
-    boolean waiting;
-    /** The keys on which the command is queued; empty if it is not waiting. */
-    List<HeldKey> queuedOn = List.of();
-    /** Later commands that name a key in the ranges of this one; empty if it is not waiting. */
-    List<PendingCommand> blocked = List.of();
-    /** The number of commands ahead of this one, on its keys or because of their ranges. */
-    int behind;
-    /** The number of cold reads and commits for which the command waits. Zero until no command is ahead of it. */
-    int awaited;
-    /** Results of cold reads by index of the condition; null before the first. */
-    @Nullable
-    ConditionResult @Nullable [] findings;
-    /** The memory that the command holds for values; null if it is small and computes nothing. */
+    /** The row that would remember this request as committed, or null if the command has no name. */
+    final @Nullable RequestRecord note;
+
+    /** When the leader received the command; null if it has no operations. */
+    private final @Nullable Times times;
+
+    /** The memory that the command holds for values; null if it is small and has no operations. */
     final ValueMemory.@Nullable Share valueShare;
 
-    /** Whether the command is encoded under the lock, once there is memory for its copies. */
-    private final boolean huge;
-
-    /** Whether a cold read has found no memory for its value. */
-    boolean lacksMemory;
-
-    /** The failure of a cold read, or null. */
-    @Nullable
-    StoreException readFailure;
-
-    /** The row that remembers this request, or null if the command has no name. */
-    @Nullable
-    RequestRecord note;
-    /** The index of the failed condition, if it is remembered; else -1. Then the write contains only the row. */
-    int refusedBy = -1;
-    /** The revision that the answer gives for the key of this condition. */
-    long refusedRevision;
+    /** Whether the command is encoded only when there is memory for its copies. */
+    final boolean huge;
 
     /** The revision of the table of users that allowed the command. */
     long usersRevision;
 
-    /** The computed changes, or null if there are none. */
-    private final @Nullable Computation computation;
+    // ---- While the command waits ----
 
-    /** The effects, encoded for {@link #proposer}. */
-    private PreparedWrite write = () -> {};
-    /** The log for which the effects are encoded, or {@link #STALE}. */
-    private Proposer proposer = STALE;
+    /** Whether the command is queued on its keys. Threads that prefetch keys read it without the lock. */
+    volatile boolean waiting;
+
+    /** The keys that stopped runs have used. */
+    private Set<HeldKey> used = Set.of();
+
+    /** The keys on which the command is queued; empty if it is not waiting. */
+    List<HeldKey> queuedOn = List.of();
+
+    /** Later commands that name a key in the ranges of this one; empty if it is not waiting. */
+    List<PendingCommand> blocked = List.of();
+
+    /** The number of commands ahead of this one, on its keys or because of their ranges. */
+    int behind;
+
+    /** How many runs were started. */
+    int runs;
+
+    // ---- As a write ----
+
+    /** What the command writes. Before its proposal, only a command without operations may have effects. */
+    private @Nullable Effects effects;
+
+    /** The ranges that the write deletes. */
+    List<KeyRange> deleted = List.of();
 
     /** The epoch of the request table in which this command was proposed. */
     int epoch;
 
     /** Position in the order of proposals, starting at 1; 0 if not proposed yet. */
     long sequence;
+
+    /** Whether the write is in the overlay, or was until its epoch ended. */
+    boolean inOverlay;
+
     /** The keys of the overlay that this write sets. */
     HeldKey[] written = NONE;
+
     /** Commands that cannot be decided before this write has ended. */
     List<PendingCommand> waiters = List.of();
+
     /** Answers that are given when this write is committed. */
     List<Follower> followers = List.of();
+
+    /** Whether the write has ended, and its waiters and followers were served. */
+    boolean released;
 
     /**
      * True if the write ended on a thread that held the lock. That thread must not call the callback before it releases
      * the lock.
      */
     boolean answerDue;
+
     /** The revision of the write. Valid if {@link #ended} is true and there is no failure. */
     long revision;
+
     /** The failure of the write, or null. Valid if {@link #ended} is true. */
     @Nullable
     StoreException failure;
@@ -142,19 +139,16 @@ final class PendingCommand implements WriteCallback {
     volatile boolean ended;
 
     /**
-     * Creates a pending command and encodes its effects, if they do not depend on the decision.
-     *
      * @param crowded see {@link Admission#isCrowded}
-     * @throws StoreException if the proposer can never accept such effects
+     * @throws StoreException if the command can never be carried out
      */
     PendingCommand(
             WriteSequencer sequencer,
             StateReader state,
-            Proposer proposer,
             Command command,
             @Nullable RequestRecord note,
             Durability durability,
-            CommandCallback callback,
+            Consumer<Outcome> callback,
             boolean crowded) {
         this.sequencer = sequencer;
         this.command = command;
@@ -163,152 +157,24 @@ final class PendingCommand implements WriteCallback {
         this.sizeBytes = command.sizeBytes();
         this.ranges = command.ranges();
         this.note = note;
-        this.conditions = conditions(command, note);
         this.usersRevision = command.sender().usersRevision();
-        this.computation = command.computed().isEmpty() ? null : new Computation(command, state);
+        this.times = hasOperations() ? new Times(state.clusterMicros(), state.wallMicros()) : null;
         this.huge = sizeBytes >= (crowded ? LARGE_BYTES : HUGE_BYTES);
-        this.valueShare = computation == null && !huge ? null : new ValueMemory.Share();
-        if (!huge && (computation == null || (sizeBytes >= LARGE_BYTES && isGuessed(computation, state)))) {
-            write(proposer);
+        this.valueShare = hasOperations() || huge ? new ValueMemory.Share() : null;
+        if (takesRoom() && command.increments() > REMEMBERED_COUNTERS_MAX) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "a request with an Idempotency-Key has " + command.increments() + " increments, the limit is "
+                            + REMEMBERED_COUNTERS_MAX);
         }
     }
 
-    private boolean isGuessed(Computation guessed, StateReader state) {
-        try {
-            if (guessed.guess(state)) {
-                compute(null, state);
-                return true;
-            }
-        } catch (StoreException e) {
-            // The decision tells whether this is so.
-        }
-        return false;
+    boolean hasOperations() {
+        return !command.operations().isEmpty();
     }
 
-    private static List<Condition> conditions(Command command, @Nullable RequestRecord note) {
-        List<Condition> own = command.computed().isEmpty()
-                ? command.conditions()
-                : Computation.withReads(command.conditions(), command.computed());
-        RequestId id = command.request();
-        if (id == null || note == null) {
-            return own;
-        }
-        List<Condition> all = new ArrayList<>(own.size() + 2);
-        ClientSlot slot = note.slot();
-        if (slot != null) {
-            all.add(new Condition.NewestOfSlot(slot.bytes(), id, slot, note.generation()));
-            all.addAll(own);
-            return all;
-        }
-        all.add(new Condition.Unanswered(note.key(), id));
-        if (note.generation() > 0) {
-            all.add(new Condition.Unanswered(RequestRecord.key(id, note.generation() - 1), id));
-        }
-        all.addAll(own);
-        return all;
-    }
-
-    /** Returns the index of a condition among those of the command itself. */
-    int indexInCommand(int condition) {
-        int requests = 0;
-        while (requests < conditions.size() && conditions.get(requests) instanceof Condition.OnRequest) {
-            requests++;
-        }
-        return condition - requests;
-    }
-
-    /** Returns the changes that users can see. */
-    WriteBatch effects() {
-        return refusedBy >= 0 ? NOTHING : computation == null ? command.effects() : computation.effects();
-    }
-
-    /** Returns the new values of the counters. */
-    long[] counters() {
-        return computation == null ? CommandCallback.NO_COUNTERS : computation.counters();
-    }
-
-    /** Returns whether there is nothing to write. */
-    boolean changesNothing() {
-        return note == null && computation != null && computation.changesNothing();
-    }
-
-    /** Returns the earliest new deadline, or the largest number. */
-    long deadlineMicros() {
-        return computation == null ? Long.MAX_VALUE : computation.deadlineMicros();
-    }
-
-    /** Takes what the effects need from a condition that holds. */
-    void take(Condition condition, ConditionResult finding) {
-        if (condition instanceof Condition.NewestOfSlot) {
-            replace(finding.newest());
-        } else if (condition instanceof Condition.Reads read && computation != null) {
-            computation.found(read, finding.present());
-        }
-    }
-
-    /**
-     * Takes memory for the value that a condition reads. Returns false if there is none. Thread-safe.
-     *
-     * @throws StoreException if the command reads too much
-     */
-    boolean holds(Condition condition, int length, ValueMemory memory) {
-        return length <= Command.COUNTER_BYTES_MAX
-                || !(condition instanceof Condition.Reads read)
-                || computation == null
-                || valueShare == null
-                || memory.tryHold(valueShare, computation.reads(read, length));
-    }
-
-    /** Holds just the memory for the values that were read and computed. Returns false if there is too little. */
-    boolean holdsComputed(ValueMemory memory) {
-        if (valueShare == null) {
-            return true;
-        }
-        long bytes =
-                (huge ? LOG_COPIES * sizeBytes : 0) + (computation == null ? 0 : computation.valueBytes(sizeBytes));
-        memory.reduce(valueShare, bytes);
-        return memory.tryHold(valueShare, bytes);
-    }
-
-    /** Drops all values, and queues for memory. */
-    void awaitMemory(ValueMemory memory) {
-        findings = null;
-        lacksMemory = false;
-        if (computation != null) {
-            computation.forget();
-        }
-        memory.await(this, Objects.requireNonNull(valueShare));
-    }
-
-    /**
-     * Computes the effects that depend on the state.
-     *
-     * @param overlay null before the decision
-     * @throws StoreException if they are not possible
-     */
-    void compute(@Nullable Overlay overlay, StateReader state) {
-        if (computation == null) {
-            return;
-        }
-        if (overlay != null && computation.expires()) {
-            computation.expire(overlay, state);
-            proposer = STALE;
-        } else if (computation.compute()) {
-            proposer = STALE;
-            RequestId id = command.request();
-            if (note != null && id != null) {
-                note = note.counting(id, computation.counters());
-            }
-        }
-    }
-
-    /**
-     * Returns whether a failed condition is remembered, which is so for every named command. A repetition then gets the
-     * same answer, whatever was written since, even if the network delayed it until the first request had been
-     * answered.
-     */
-    boolean remembersRefusal() {
-        return command.request() != null;
+    Times times() {
+        return Objects.requireNonNull(times);
     }
 
     /** Returns whether the row of this request counts towards the limit for client requests. */
@@ -317,59 +183,67 @@ final class PendingCommand implements WriteCallback {
         return id != null && id.origin() == RequestId.Origin.CLIENT;
     }
 
-    /** Returns whether the row of this request was an additional one. */
-    boolean tookRoom() {
-        RequestRecord made = note;
-        return takesRoom() && made != null && made.former() == null;
-    }
+    // ---- Keys ----
 
-    /**
-     * Decides a condition from a pending write. Returns null if the answer is only known after its commit. That always
-     * applies to a failed condition that is to be remembered: a remembered answer must not be based on a write that may
-     * still fail.
-     */
-    @Nullable
-    ConditionResult pendingFinding(HeldKey held, Condition condition) {
-        ConditionResult finding = held.pendingFinding(condition);
-        return finding != null && !finding.holds() && remembersRefusal() ? null : finding;
-    }
-
-    /** Replaces the effects by a row that remembers the failed condition. */
-    void refuse(int condition, long currentRevision) {
-        RequestRecord made = note;
+    /** Returns the rows that may remember this request: one that stands for its slot, or one for each generation. */
+    List<HeldKey> rows() {
         RequestId id = command.request();
-        if (made == null || id == null) {
-            throw new IllegalStateException("only the refusal of a named command is remembered");
+        if (id == null || note == null) {
+            return List.of();
         }
-        refusedBy = condition;
-        refusedRevision = currentRevision;
-        note = made.refused(id, condition, currentRevision);
-        proposer = STALE;
+        return note.slot() != null || note.generation() == 0
+                ? List.of(HeldKey.of(note))
+                : List.of(HeldKey.of(note), HeldKey.row(RequestRecord.key(id, note.generation() - 1)));
     }
 
-    /** Makes the row of this request replace the given row of its slot. */
-    private void replace(ClientSlot.@Nullable Newest row) {
-        RequestRecord made = note;
-        byte[] key = row == null ? null : row.key();
-        if (made != null && !Arrays.equals(made.former(), key)) {
-            note = made.replacing(key);
-            proposer = STALE;
+    /** Returns new objects for the rows and keys that the command names or has used, some perhaps twice. */
+    List<HeldKey> keys() {
+        List<HeldKey> keys = new ArrayList<>(rows());
+        command.keys().forEach(key -> keys.add(new HeldKey(key)));
+        used.forEach(key -> keys.add(new HeldKey(key.key)));
+        return keys;
+    }
+
+    /** Remembers the keys that a stopped run has used. */
+    void use(Collection<? extends HeldKey> keys) {
+        used = used.isEmpty() ? new HashSet<>() : used;
+        keys.forEach(key -> used.add(new HeldKey(key.key)));
+    }
+
+    // ---- Effects ----
+
+    /** Encodes the changes if they depend on no decision and need no memory. Called before the lock is taken. */
+    void encodeEarly(Proposer proposer) {
+        if (!huge && !hasOperations()) {
+            effects = encode(proposer, note);
         }
     }
 
-    /**
-     * Returns the effects, encoded for the given proposer. Encodes them again if they or the epoch have changed since
-     * they were encoded.
-     */
-    PreparedWrite write(Proposer current) {
-        if (!proposer.equals(current)) {
-            SystemRows rows = note == null ? command.users() : note;
-            write = computation == null || refusedBy >= 0
-                    ? current.prepare(effects(), rows, durability, this)
-                    : current.prepare(computation.encoded(), computation.rows(rows), durability, this);
-            proposer = current;
-        }
-        return write;
+    /** Returns the effects that were encoded early, unless that was for the log of another epoch. */
+    @Nullable
+    Effects encodedFor(Proposer proposer) {
+        return effects != null && effects.proposer().equals(proposer) ? effects : null;
+    }
+
+    /** Encodes the changes of a command without operations. */
+    Effects encode(Proposer proposer, @Nullable RequestRecord row) {
+        PreparedWrite write = prepare(proposer, command.changes(), row == null ? command.users() : row);
+        return new Effects(command.changes(), row, proposer, write, null);
+    }
+
+    PreparedWrite prepare(Proposer proposer, WriteBatch changes, @Nullable SystemRows rows) {
+        return proposer.prepare(changes, rows, durability, this);
+    }
+
+    /** Fixes what the command writes. */
+    void decided(Effects decided) {
+        effects = decided;
+        deleted = ranges.isEmpty() ? ranges : Command.ranges(decided.changes());
+    }
+
+    /** Returns what a command writes that was proposed. */
+    Effects effects() {
+        return Objects.requireNonNull(effects);
     }
 
     @Override
@@ -380,57 +254,31 @@ final class PendingCommand implements WriteCallback {
         sequencer.ended(this);
     }
 
+    /** Returns the outcome of a write that has ended. */
+    Outcome outcome() {
+        return failure == null ? effects().outcome(revision) : new Outcome.Failed(failure);
+    }
+
     void addWaiter(PendingCommand waiter) {
-        if (waiters.isEmpty()) {
-            waiters = new ArrayList<>(2);
-        }
-        waiters.add(waiter);
+        waiters = with(waiters, waiter);
     }
 
     void addBlocked(PendingCommand command) {
-        if (blocked.isEmpty()) {
-            blocked = new ArrayList<>(2);
-        }
-        blocked.add(command);
-    }
-
-    /** Returns whether one of the deleted ranges contains the key. */
-    boolean removes(byte[] key) {
-        for (KeyRange range : ranges) {
-            if (range.contains(key)) {
-                return true;
-            }
-        }
-        return false;
+        blocked = with(blocked, command);
     }
 
     void addFollower(Follower follower) {
-        if (followers.isEmpty()) {
-            followers = new ArrayList<>(2);
-        }
-        followers.add(follower);
+        followers = with(followers, follower);
     }
 
-    @Nullable
-    ConditionResult finding(int condition) {
-        return findings == null ? null : findings[condition];
+    private static <T> List<T> with(List<T> list, T element) {
+        List<T> longer = list.isEmpty() ? new ArrayList<>(2) : list;
+        longer.add(element);
+        return longer;
     }
 
-    /** Records the end of a cold read: its result, its failure, or neither if there was no memory for the value. */
-    void readEnded(int condition, @Nullable ConditionResult finding, @Nullable StoreException failed) {
-        if (finding == null) {
-            readFailure = failed == null ? readFailure : failed;
-            lacksMemory |= failed == null;
-            return;
-        }
-        if (findings == null) {
-            findings = new ConditionResult[conditions.size()];
-        }
-        findings[condition] = finding;
-    }
-
-    /** Returns the pending write that was proposed later. */
-    static PendingCommand later(@Nullable PendingCommand one, PendingCommand other) {
-        return one == null || one.sequence < other.sequence ? other : one;
+    /** Returns the write that was proposed later. */
+    static @Nullable PendingCommand later(@Nullable PendingCommand one, @Nullable PendingCommand other) {
+        return one == null || (other != null && one.sequence < other.sequence) ? other : one;
     }
 }

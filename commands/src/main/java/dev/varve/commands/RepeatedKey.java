@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import java.util.ArrayList;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Finds a key that a write changes more than once. Sorts the changes by their first key: if any two of them overlap,
  * then so do two neighbours.
  */
-public final class RepeatedKey {
+final class RepeatedKey {
 
     private RepeatedKey() {}
 
@@ -29,12 +30,12 @@ public final class RepeatedKey {
     }
 
     /** A key that occurs more than once; null if there is none. */
-    public static byte @Nullable [] of(List<Mutation> changes, List<ComputedChange> computed) {
-        if (changes.size() + computed.size() < 2) {
+    static byte @Nullable [] of(List<Mutation> changes, List<Operation> operations) {
+        if (changes.size() + operations.size() < 2) {
             return null;
         }
-        List<Span> spans = new ArrayList<>(changes.size() + computed.size());
-        computed.forEach(change -> spans.add(new Span(change.key(), null)));
+        List<Span> spans = new ArrayList<>(changes.size() + operations.size());
+        operations.forEach(operation -> operation.changedKeys().forEach(key -> spans.add(new Span(key, null))));
         for (Mutation change : changes) {
             switch (change) {
                 case Mutation.OfKey one -> spans.add(new Span(one.key(), null));

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.users.User;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -109,6 +110,7 @@ public record RequestId(Origin origin, byte[] name, byte[] mark) {
         };
     }
 
+    /** Hashes a command. Stores keep the hash, so the names of the kinds never change. */
     private static byte[] fingerprint(Command command) {
         MessageDigest digest;
         try {
@@ -117,40 +119,38 @@ public record RequestId(Origin origin, byte[] name, byte[] mark) {
             throw new IllegalStateException("every Java has SHA-256", e);
         }
         for (Condition condition : command.conditions()) {
-            add(digest, condition.getClass().getSimpleName().getBytes(StandardCharsets.UTF_8));
-            add(digest, condition.key());
             switch (condition) {
-                case Condition.RevisionIs is -> add(digest, bytes(is.revision()));
-                case Condition.ValueIs is -> add(digest, is.value());
-                case Condition.Exists _, Condition.Absent _, Condition.Added _ -> {}
+                case Condition.Exists is -> add(digest, "Exists", is.key());
+                case Condition.Absent is -> add(digest, "Absent", is.key());
+                case Condition.RevisionIs is -> add(digest, "RevisionIs", is.key(), bytes(is.revision()));
+                case Condition.ValueIs is -> add(digest, "ValueIs", is.key(), is.value());
             }
         }
-        for (Mutation mutation : command.effects().mutations()) {
-            add(digest, mutation.getClass().getSimpleName().getBytes(StandardCharsets.UTF_8));
+        for (Mutation mutation : command.changes().mutations()) {
             switch (mutation) {
-                case Mutation.OfValue put -> {
-                    add(digest, put.key());
-                    add(digest, put.value());
-                }
-                case Mutation.Delete delete -> add(digest, delete.key());
+                case Mutation.Put put -> add(digest, "Put", put.key(), put.value());
+                case Mutation.PutUntil put -> add(digest, "PutUntil", put.key(), put.value());
+                case Mutation.Delete delete -> add(digest, "Delete", delete.key());
                 case Mutation.DeleteRange delete -> {
+                    add(digest, "DeleteRange");
                     add(digest, delete.range().start());
                     add(digest, delete.range().end());
                 }
             }
         }
-        for (ComputedChange change : command.computed()) {
-            add(digest, change.getClass().getSimpleName().getBytes(StandardCharsets.UTF_8));
-            add(digest, change.key());
-            switch (change) {
-                case ComputedChange.Increment increment -> add(digest, bytes(increment.by()));
-                case ComputedChange.ExpiringPut put -> {
-                    add(digest, put.value());
-                    add(digest, bytes(put.lifetimeMicros()));
-                }
-                case ComputedChange.Expire _ -> throw new IllegalArgumentException("clients cannot end keys");
-                case ComputedChange.Involved _ ->
-                    throw new IllegalArgumentException("the results of a transaction are not remembered");
+        boolean aborts = command.onFailure() == Command.OnFailure.ABORT;
+        for (Operation operation : command.operations()) {
+            switch (operation) {
+                case Operation.Add add when aborts -> add(digest, "Increment", add.key(), bytes(add.by()));
+                case Operation.Set set
+                when aborts && set.isExpiringPut() ->
+                    add(
+                            digest,
+                            "ExpiringPut",
+                            set.key(),
+                            set.value(),
+                            bytes(set.expiry().micros()));
+                default -> throw new IllegalArgumentException("the result of this operation cannot be remembered");
             }
         }
         return Arrays.copyOf(digest.digest(), FINGERPRINT_BYTES);
@@ -158,6 +158,13 @@ public record RequestId(Origin origin, byte[] name, byte[] mark) {
 
     private static byte[] bytes(long number) {
         return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
+    }
+
+    private static void add(MessageDigest digest, String kind, byte[]... parts) {
+        add(digest, kind.getBytes(StandardCharsets.UTF_8));
+        for (byte[] part : parts) {
+            add(digest, part);
+        }
     }
 
     private static void add(MessageDigest digest, byte @Nullable [] part) {

@@ -173,7 +173,7 @@ public record RequestRecord(
             byte form = in.get();
             int failed = form == REFUSED ? Short.toUnsignedInt(in.getShort()) : -1;
             long revision = form == REFUSED ? in.getLong() : 0;
-            long[] counters = form == COUNTED ? new long[Byte.toUnsignedInt(in.get())] : CommandCallback.NO_COUNTERS;
+            long[] counters = new long[form == COUNTED ? Byte.toUnsignedInt(in.get()) : 0];
             for (int i = 0; i < counters.length; i++) {
                 counters[i] = in.getLong();
             }

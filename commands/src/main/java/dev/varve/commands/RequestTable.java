@@ -95,15 +95,14 @@ final class RequestTable {
         return epoch;
     }
 
-    /** Checks the newest request of a slot without reading the store. Returns null if the slot is not in memory. */
-    synchronized @Nullable ConditionResult find(Condition.NewestOfSlot condition) {
-        ClientSlot.Newest newest = slots.get(condition.slot().prefix());
-        return newest == null ? null : ConditionResult.of(condition, newest);
+    /** Returns the newest request of a slot, or null if the slot is not in memory. */
+    synchronized ClientSlot.@Nullable Newest newest(ClientSlot slot) {
+        return slots.get(slot.prefix());
     }
 
     /** Records the row of a committed write. */
     void remember(PendingCommand write) {
-        RequestRecord note = write.note;
+        RequestRecord note = write.effects().note();
         ClientSlot slot = note == null ? null : note.slot();
         if (note == null || slot == null) {
             return;
@@ -177,8 +176,8 @@ final class RequestTable {
 
     /** Releases the room of a row that was not written after all. It may have been reserved in an earlier epoch. */
     synchronized void giveBack(PendingCommand write) {
-        RequestRecord note = write.note;
-        if (note != null) {
+        RequestRecord note = write.effects().note();
+        if (note != null && note.former() == null) {
             counts.add(note.generation(), RequestRecord.user(note.key()), -1);
         }
     }

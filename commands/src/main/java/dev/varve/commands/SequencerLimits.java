@@ -11,10 +11,12 @@ package dev.varve.commands;
  *     Default: 64 MiB
  * @param maxRequests the number of requests of one user whose answers are remembered, at least 1. Each takes about 100
  *     bytes of disk for one to two hours. Default: 1,000,000
+ * @param quickSteps the budget of a run under the sequencer's lock, in reads from memory. Default: 1,000, which take
+ *     about a millisecond
  */
-public record SequencerLimits(int maxCommands, long maxBytes, int maxRequests) {
+public record SequencerLimits(int maxCommands, long maxBytes, int maxRequests, int quickSteps) {
 
-    private static final SequencerLimits DEFAULTS = new SequencerLimits(1 << 16, 64L << 20, 1_000_000);
+    private static final SequencerLimits DEFAULTS = new SequencerLimits(1 << 16, 64L << 20, 1_000_000, 1000);
 
     public SequencerLimits {
         if (maxCommands < 1 || maxBytes < 1 || maxRequests < 1) {

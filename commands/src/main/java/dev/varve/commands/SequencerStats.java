@@ -5,10 +5,16 @@ package dev.varve.commands;
  *
  * @param commandsInFlight commands that are not answered yet
  * @param bytesInFlight bytes of their keys and values
- * @param waitingCommands commands in flight that are not decided yet. They wait for a cold read, a commit, or an
+ * @param waitingCommands commands in flight that are not decided yet. They wait for a slow run, a commit, or an
  *     earlier command on one of their keys
  * @param heldKeys keys with an uncommitted write or a waiting command
  * @param coldReads reads that had to go to disk since the start
+ * @param expiry what this node knows of deadlines, while it leads
  */
 public record SequencerStats(
-        int commandsInFlight, long bytesInFlight, int waitingCommands, int heldKeys, long coldReads) {}
+        int commandsInFlight,
+        long bytesInFlight,
+        int waitingCommands,
+        int heldKeys,
+        long coldReads,
+        KeyExpiry.Stats expiry) {}

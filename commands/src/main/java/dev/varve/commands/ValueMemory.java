@@ -12,8 +12,7 @@ import org.jspecify.annotations.Nullable;
  * log makes of large writes. A command such as a rename is short, but holds a whole value until it is answered.
  *
  * <p>A command takes memory as it finds that it needs some. If there is none, the command drops its values and waits
- * until there is enough for any command. So no command waits for memory while it holds some, and each waits at most
- * once. Thread-safe.
+ * until there is enough for any command. So no command waits for memory while it holds some. Thread-safe.
  */
 final class ValueMemory {
 
@@ -37,10 +36,10 @@ final class ValueMemory {
     /** What one command holds. */
     static final class Share {
 
-        /** Guarded by the memory. */
-        private long bytes;
+        /** Written under the lock of the memory. */
+        private volatile long bytes;
 
-        /** Guarded by the memory. A read may end after its command was answered. */
+        /** Guarded by the memory. A slow run may go on after its command was answered. */
         private boolean ended;
     }
 
@@ -68,13 +67,18 @@ final class ValueMemory {
     }
 
     /** Frees what a command holds beyond so many bytes. */
-    synchronized void reduce(Share share, long bytes) {
-        set(share, Math.min(share.bytes, bytes));
+    void reduce(PendingCommand command, long bytes) {
+        Share share = command.valueShare;
+        if (share != null && share.bytes > bytes) {
+            synchronized (this) {
+                set(share, Math.min(share.bytes, bytes));
+            }
+        }
     }
 
     /** Frees all that a command holds, and queues it. */
-    synchronized void await(PendingCommand command, Share share) {
-        set(share, 0);
+    synchronized void await(PendingCommand command) {
+        set(Objects.requireNonNull(command.valueShare), 0);
         waiting.add(command);
         awaited = true;
     }

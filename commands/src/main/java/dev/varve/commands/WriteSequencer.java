@@ -5,10 +5,15 @@ import dev.varve.commands.PendingCommand.Follower;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,21 +22,21 @@ import org.jspecify.annotations.Nullable;
  *
  * <h2>Deciding</h2>
  *
- * The submitting thread first encodes the command. It then decides and proposes it while holding one short lock once,
- * so the order of the log is the order of the decisions. The state before a command is the applied state, covered by
- * the {@link Overlay} of writes that are proposed but have not ended. A write enters the overlay under the same lock
- * hold in which it is proposed. It leaves the overlay after its callback, when the applied state includes it. A
- * decision reads the overlay first and the applied state second, under one lock hold. So every write is visible in at
- * least one of them at any time.
+ * A command is decided and proposed during one hold of a short lock, so the order of the log is the order of the
+ * decisions. The state before a command is the applied state, covered by the {@link Overlay} of writes that are
+ * proposed but have not ended. A write enters the overlay under the same lock hold in which it is proposed. It leaves
+ * the overlay after its callback, when the applied state includes it. So every write is visible in at least one of them
+ * at any time.
  *
- * <p>The overlay knows the value of a key, but not its revision, which is assigned only at commit. If the overlay
- * cannot decide a condition, the command waits until the key's newest write is committed. If the applied state would
- * have to read the disk, the command waits for a read on the cold-read executor. The log holds the results of
- * {@linkplain ComputedChange computed changes}, based on the same state.
+ * <p>A plain write is encoded before the lock, and needs no decision. Any other command gets a {@link Run}. A <em>quick
+ * run</em> is made by the submitting thread under the lock, so nothing can interfere. If it stops, the command queues
+ * on its keys and waits; see {@link PriorState.Wait}. A <em>slow run</em> is made by a thread of the read pool without
+ * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, or a key that
+ * has expired since. Only threads of the pool apply the operations of commands that have waited.
  *
- * <p>A command that waits is queued on its keys; see {@link Overlay}. {@link RequestTable} describes requests with a
- * name, {@link UserBarrier} what happens when users change, {@link ValueMemory} how large values are bounded, and
- * {@link Outbox} when a command is answered.
+ * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
+ * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when
+ * a command is answered.
  *
  * <h2>The committing thread</h2>
  *
@@ -44,7 +49,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriteSequencer {
 
+    /** A command whose runs are stopped or dropped so often fails. */
+    static final int RUNS_MAX = 32;
+
     private final StateReader state;
+    private final Executor pool;
+    private final int quickSteps;
+    private final Host host = new Host();
+    private final AtomicLong coldReads = new AtomicLong();
 
     /** Writes that have ended, in the order of the log. The holder of the lock removes them from the overlay. */
     private final ConcurrentLinkedQueue<PendingCommand> completions = new ConcurrentLinkedQueue<>();
@@ -80,50 +92,65 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private final UserBarrier users;
 
+    /** Counts the accepted writes that have failed, and the changes of users. Each makes the slow runs invalid. */
+    @GuardedBy("lock")
+    private long upsets;
+
+    /** The latest {@link ExpiryTime} that was proposed in this epoch and has not failed, or 0. */
+    @GuardedBy("lock")
+    private long passedMicros;
+
+    /** Its write, until that has ended. */
+    @GuardedBy("lock")
+    private @Nullable PendingCommand timeWrite;
+
+    /** Whether the holder of the lock has just ended a slow run, and can make the next one. */
+    @GuardedBy("lock")
+    private boolean takesRun;
+
+    @GuardedBy("lock")
+    private @Nullable Run takenRun;
+
     /**
      * Creates a sequencer with nothing in flight. It owns neither threads nor files, so it need not be closed.
      *
      * @param state the applied state
      * @param proposer the log
-     * @param coldReads runs reads that may wait for the disk. It must run or reject every task. A rejected read fails
-     *     its command with {@link StoreException.Kind#OVERLOADED}
+     * @param pool makes the slow runs, which may wait for the disk. It must run or reject every task. A rejected run
+     *     fails its command with {@link StoreException.Kind#OVERLOADED}
      * @param limits limits for the commands in flight
      */
-    public WriteSequencer(StateReader state, Proposer proposer, Executor coldReads, SequencerLimits limits) {
+    public WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerLimits limits) {
         this.state = state;
+        this.pool = pool;
+        this.quickSteps = limits.quickSteps();
         this.proposer = proposer;
         this.memory =
                 new ValueMemory(Math.min(limits.maxBytes(), Runtime.getRuntime().maxMemory() / 8), state.limits());
         this.admission = new Admission(limits, memory);
         this.outbox = new Outbox(admission);
-        this.requests = new RequestTable(state, coldReads, limits.maxRequests());
-        this.waiting = new WaitingCommands(
-                overlay, state, requests, new ColdReads(state, coldReads, memory, this::readEnded), outbox, memory);
+        this.requests = new RequestTable(state, pool, limits.maxRequests());
+        this.waiting = new WaitingCommands(overlay, memory);
         this.users = new UserBarrier(state);
         this.expiry = new KeyExpiry(state, this);
     }
 
     /**
-     * Submits a command. Never blocks. Commands that name a common key take effect in the order of their submission.
+     * Submits a command. Never blocks. Commands that name a common key take effect in the order of their submission,
+     * unless one of them has to wait for a key that it did not name.
      *
      * @param durability how durable the effects must be before the callback is called
      * @param callback called once with the outcome, possibly before this method returns
      */
-    public void submit(Command command, Durability durability, CommandCallback callback) {
+    public void submit(Command command, Durability durability, Consumer<Outcome> callback) {
         PendingCommand pending;
         do {
             try {
                 pending = new PendingCommand(
-                        this,
-                        state,
-                        proposer,
-                        command,
-                        requests.note(command),
-                        durability,
-                        callback,
-                        admission.isCrowded());
+                        this, state, command, requests.note(command), durability, callback, admission.isCrowded());
+                pending.encodeEarly(proposer);
             } catch (StoreException e) {
-                callback.failed(e);
+                callback.accept(new Outcome.Failed(e));
                 return;
             }
         } while (!enter(pending));
@@ -143,10 +170,10 @@ public final class WriteSequencer {
             }
             settle();
             if (suspended != null) {
-                outbox.refused(pending, suspended);
+                outbox.tellLater(pending, new Outcome.Failed(suspended));
             } else if (!admission.enter(pending.sizeBytes)) {
-                outbox.refused(pending, admission.overloaded());
-            } else if (waiting.isBlocking(pending)) {
+                outbox.tellLater(pending, new Outcome.Failed(admission.overloaded()));
+            } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
             } else {
                 decide(pending);
@@ -174,6 +201,8 @@ public final class WriteSequencer {
         try {
             settle();
             suspended = reason;
+            passedMicros = 0;
+            timeWrite = null;
             expiry.end();
             for (PendingCommand command : waiting.clear()) {
                 outbox.failed(command, reason);
@@ -209,18 +238,7 @@ public final class WriteSequencer {
         settleWhatIsLeft();
     }
 
-    /** Notes from now on which of these keys change, see {@link Overlay#observe}. */
-    void observe(List<byte[]> keys) {
-        lock.lock();
-        try {
-            overlay.observe(suspended == null ? keys : List.of());
-        } finally {
-            lock.unlock();
-        }
-        settleWhatIsLeft();
-    }
-
-    /** Returns what ends the keys with a deadline. The owner of this sequencer starts and closes it. */
+    /** Returns what deletes the keys that have expired. The owner of this sequencer starts and closes it. */
     public KeyExpiry expiry() {
         return expiry;
     }
@@ -235,9 +253,10 @@ public final class WriteSequencer {
             stats = new SequencerStats(
                     admission.commands(),
                     admission.bytes() + memory.usedBytes(),
-                    waiting.size(),
+                    overlay.waiting(),
                     overlay.size(),
-                    waiting.readCount());
+                    coldReads.get(),
+                    expiry.stats());
             actions = outbox.take();
         } finally {
             lock.unlock();
@@ -253,7 +272,7 @@ public final class WriteSequencer {
     void ended(PendingCommand write) {
         if (write.failure == null) {
             requests.remember(write);
-            expiry.expect(write.deadlineMicros());
+            expiry.committed(write.effects());
         }
         if (lock.isHeldByCurrentThread()) {
             write.answerDue = true;
@@ -270,10 +289,10 @@ public final class WriteSequencer {
             } finally {
                 lock.unlock();
             }
-            Outbox.tellEnd(write);
+            Outbox.tell(write, write.outcome());
             act(actions);
         } else {
-            Outbox.tellEnd(write);
+            Outbox.tell(write, write.outcome());
             settleWhatIsLeft();
         }
     }
@@ -293,81 +312,101 @@ public final class WriteSequencer {
             if (command == null) {
                 return;
             }
-            if (isRefused(command, command.readFailure)) {
-                continue;
-            }
-            if (command.lacksMemory) {
-                waiting.awaitMemory(command);
-            } else {
-                decide(command);
-            }
+            decide(command);
         }
     }
 
-    /** Decides a command that is first on all its keys, or makes it wait. */
+    /** Decides a command that no other one is ahead of, or makes it wait. */
     @GuardedBy("lock")
     private void decide(PendingCommand pending) {
         if (!users.isPassedBy(pending) && !isAllowed(pending)) {
             return;
         }
-        try {
-            List<Condition> conditions = pending.conditions;
-            PendingCommand basis = null;
-            for (int i = 0; i < conditions.size(); i++) {
-                Condition condition = conditions.get(i);
-                HeldKey held = overlay.find(condition);
-                PendingCommand writer = held == null ? null : held.writer;
-                ConditionResult finding;
-                if (held == null || writer == null) {
-                    finding = waiting.appliedFinding(pending, i);
-                } else {
-                    finding = pending.pendingFinding(held, condition);
-                    basis = PendingCommand.later(basis, writer);
-                }
-                if (finding == null) {
-                    waiting.await(pending, i);
-                    return;
-                }
-                if (!finding.holds()) {
-                    answerNegative(pending, i, finding, writer, basis);
-                    return;
-                }
-                if (!pending.holds(condition, finding.keptBytes(), memory)) {
-                    waiting.awaitMemory(pending);
-                    return;
-                }
-                pending.take(condition, finding);
-            }
-            if (isComputed(pending, basis) && hasRoom(pending)) {
-                propose(pending);
-            }
-        } catch (RuntimeException e) {
-            outbox.failed(pending, ColdReads.asStoreException(e));
-            waiting.dequeue(pending);
+        Effects plain =
+                pending.note == null && pending.command.conditions().isEmpty() ? pending.encodedFor(proposer) : null;
+        if (plain != null) {
+            propose(pending, plain);
+        } else if (pending.runs >= RUNS_MAX) {
+            isRefused(
+                    pending,
+                    new StoreException(
+                            StoreException.Kind.OVERLOADED,
+                            "the write was started " + RUNS_MAX
+                                    + " times, since other writes used its keys; nothing was written"));
+        } else if (pending.waiting && pending.hasOperations()) {
+            startSlowRun(pending);
+        } else {
+            Run run = newRun(pending, false);
+            run.run();
+            conclude(run);
         }
     }
 
-    /** Computes and encodes the effects. Returns false if the command was answered instead, or waits for memory. */
     @GuardedBy("lock")
-    private boolean isComputed(PendingCommand pending, @Nullable PendingCommand basis) {
-        Follower answer;
-        try {
-            pending.compute(overlay, state);
-            if (!pending.holdsComputed(memory)) {
-                waiting.awaitMemory(pending);
-                return false;
-            }
-            if (!pending.changesNothing()) {
-                pending.write(proposer);
-                return true;
-            }
-            answer = new Follower(pending, PendingCommand.UNCHANGED, null, 0, null);
-        } catch (StoreException e) {
-            answer = new Follower(pending, -1, null, 0, e);
+    private Run newRun(PendingCommand pending, boolean slow) {
+        pending.runs++;
+        PriorState prior = new PriorState(pending, state, host, memory, slow, quickSteps);
+        return new Run(pending, prior, state, requests, proposer, upsets);
+    }
+
+    /** Proposes the effects of a run, gives its answer, or lets its command wait. */
+    @GuardedBy("lock")
+    private void conclude(Run run) {
+        PendingCommand pending = run.pending;
+        PriorState prior = run.prior;
+        if (prior.wait != null) {
+            await(pending, prior, prior.wait);
+            return;
         }
-        outbox.answer(answer, basis);
-        waiting.dequeue(pending);
-        return false;
+        if (prior.passedMicros > passedMicros && isRefused(pending, logTime(prior.nowMicros()))) {
+            return;
+        }
+        Effects effects = run.effects;
+        if (effects == null) {
+            PendingCommand basis = PendingCommand.later(prior.basis, prior.passedMicros > 0 ? timeWrite : null);
+            outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
+            waiting.dequeue(pending);
+        } else if (hasRoom(pending, effects)) {
+            propose(pending, effects);
+        }
+    }
+
+    @GuardedBy("lock")
+    private void await(PendingCommand pending, PriorState prior, PriorState.Wait wait) {
+        pending.use(prior.used());
+        switch (wait) {
+            case TURN -> waiting.awaitTurn(pending);
+            case COMMIT -> waiting.awaitEnd(pending, prior.basis);
+            case MEMORY -> waiting.awaitMemory(pending);
+            case THREAD -> {
+                waiting.enqueue(pending);
+                startSlowRun(pending);
+            }
+        }
+    }
+
+    /** Proposes that the deadlines up to a time have passed. Returns why that is not possible, or null. */
+    @GuardedBy("lock")
+    private @Nullable StoreException logTime(long micros) {
+        PendingCommand write = new PendingCommand(
+                this, state, new Write().command(Sender.SYSTEM), null, Durability.MAJORITY, outcome -> {}, false);
+        WriteBatch nothing = write.command.changes();
+        PreparedWrite prepared;
+        try {
+            prepared = write.prepare(proposer, nothing, new ExpiryTime(micros));
+        } catch (StoreException e) {
+            return e;
+        }
+        if (!admission.enter(0)) {
+            return admission.overloaded();
+        }
+        propose(write, new Effects(nothing, null, proposer, prepared, null));
+        if (!write.inOverlay && write.failure != null) {
+            return write.failure;
+        }
+        passedMicros = micros;
+        timeWrite = write;
+        return null;
     }
 
     /** Checks the sender's rights again. Returns false if the command waits for a change of users, or was refused. */
@@ -393,56 +432,23 @@ public final class WriteSequencer {
 
     /** Reserves room in the request table. If it is full, fails the command and returns false. */
     @GuardedBy("lock")
-    private boolean hasRoom(PendingCommand pending) {
-        RequestRecord note = pending.note;
-        if (note == null || !pending.takesRoom()) {
-            return true;
-        }
-        return !isRefused(pending, requests.admit(note));
+    private boolean hasRoom(PendingCommand pending, Effects effects) {
+        RequestRecord note = effects.note();
+        return note == null || !pending.takesRoom() || !isRefused(pending, requests.admit(note));
     }
 
-    /** Proposes the effects of a command whose conditions hold. */
     @GuardedBy("lock")
-    private void propose(PendingCommand pending) {
+    private void propose(PendingCommand pending, Effects effects) {
+        pending.decided(effects);
         pending.sequence = ++lastSequence;
         pending.epoch = requests.epoch();
         users.proposed(pending);
-        overlay.noteChanges(pending);
-        pending.write(proposer).submit();
+        upsets += pending.command.users() == null ? 0 : 1;
+        effects.write().submit();
         // If the write has ended by now, it was refused or the state includes it. If it ends right after this check, it
         // is in `completions` and leaves the overlay in the next iteration of `settle`.
         if (!pending.ended) {
             overlay.enter(pending);
-        }
-        waiting.dequeue(pending);
-    }
-
-    /**
-     * Answers a command whose condition does not hold, at once or after the commit of the write on which the answer is
-     * based.
-     */
-    @GuardedBy("lock")
-    private void answerNegative(
-            PendingCommand pending,
-            int index,
-            ConditionResult finding,
-            @Nullable PendingCommand writer,
-            @Nullable PendingCommand basis) {
-        Condition failed = pending.conditions.get(index);
-        int condition = pending.indexInCommand(index);
-        if (failed instanceof Condition.OnRequest repeated) {
-            outbox.answeredBefore(pending, repeated.id(), finding);
-        } else if (pending.remembersRefusal()) {
-            if (hasRoom(pending)) {
-                pending.refuse(condition, finding.revision());
-                propose(pending);
-            }
-            return;
-        } else if (basis == null) {
-            outbox.conditionFailed(pending, condition, finding.revision());
-        } else {
-            boolean exists = failed instanceof Condition.Absent;
-            basis.addFollower(new Follower(pending, condition, exists ? writer : null, finding.revision(), null));
         }
         waiting.dequeue(pending);
     }
@@ -453,15 +459,102 @@ public final class WriteSequencer {
         overlay.forget(write);
         users.ended(write);
         admission.leave(write);
-        if (write.failure != null && write.tookRoom()) {
-            requests.giveBack(write);
+        write.released = true;
+        if (write.failure != null) {
+            upsets += write.inOverlay ? 1 : 0;
+            passedMicros = write == timeWrite ? 0 : passedMicros;
+            if (write.takesRoom()) {
+                requests.giveBack(write);
+            }
         }
+        timeWrite = write == timeWrite ? null : timeWrite;
         if (write.answerDue) {
-            outbox.ended(write);
+            outbox.tellLater(write, write.outcome());
         }
         write.followers.forEach(follower -> outbox.follow(write, follower));
         for (PendingCommand waiter : write.waiters) {
-            waiting.arrived(waiter);
+            waiting.wake(waiter);
+        }
+    }
+
+    // ---- Slow runs.
+
+    /** Has a thread of the pool make a run of a command that owns its keys. */
+    @GuardedBy("lock")
+    private void startSlowRun(PendingCommand pending) {
+        Run run = newRun(pending, true);
+        if (takesRun && takenRun == null) {
+            takenRun = run;
+        } else {
+            outbox.add(() -> handToPool(run));
+        }
+    }
+
+    private void handToPool(Run first) {
+        for (Run run = first; run != null; run = endSlowRun(run)) {
+            Run handed = run;
+            try {
+                pool.execute(() -> runSlowly(handed));
+                return;
+            } catch (RejectedExecutionException e) {
+                run.fail(new StoreException(
+                        StoreException.Kind.OVERLOADED, "too many reads wait for the disk; try again later", e));
+            }
+        }
+    }
+
+    /** Makes a run, and then those of the commands that it frees. So the queue of a hot key drains on one thread. */
+    private void runSlowly(Run first) {
+        for (Run run = first; run != null; run = endSlowRun(run)) {
+            run.run();
+        }
+    }
+
+    /** Concludes a slow run, or drops it. Returns another one that the caller has to make, or null. */
+    private @Nullable Run endSlowRun(Run run) {
+        List<Runnable> actions;
+        Run next;
+        lock.lock();
+        try {
+            settle();
+            takesRun = true;
+            if (run.upsets != upsets || run.prior.pendingMicros <= passedMicros) {
+                waiting.wake(run.pending);
+            } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
+                conclude(run);
+            }
+            settle();
+            next = takenRun;
+            takesRun = false;
+            takenRun = null;
+            actions = outbox.take();
+        } finally {
+            lock.unlock();
+        }
+        act(actions);
+        return next;
+    }
+
+    private final class Host implements PriorState.Host {
+        @Override
+        public boolean use(PendingCommand command, HeldKey key, boolean slow) {
+            lock.lock(); // A quick run has it already.
+            try {
+                return (command.waiting || !slow) && overlay.use(command, key, slow);
+            } finally {
+                lock.unlock();
+                if (slow) {
+                    settleWhatIsLeft();
+                }
+            }
+        }
+
+        @Override
+        public void readsDisk(PendingCommand command, boolean first) {
+            coldReads.incrementAndGet();
+            if (first) {
+                Prefetch.start(command, state, pool);
+            }
         }
     }
 
@@ -492,20 +585,5 @@ public final class WriteSequencer {
                 action.run();
             }
         }
-    }
-
-    private void readEnded(
-            PendingCommand pending, int index, @Nullable ConditionResult finding, @Nullable StoreException failure) {
-        List<Runnable> actions;
-        lock.lock();
-        try {
-            pending.readEnded(index, finding, failure);
-            waiting.arrived(pending);
-            settle();
-            actions = outbox.take();
-        } finally {
-            lock.unlock();
-        }
-        act(actions);
     }
 }

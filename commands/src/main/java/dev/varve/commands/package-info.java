@@ -1,20 +1,31 @@
 /**
- * Decides conditional writes, in one order: conditions are evaluated against the state before the write, including
- * writes that are still in flight.
+ * Decides writes in one order, each against the state that the writes before it leave, committed or not.
  *
- * <p>A {@link dev.varve.commands.Command} is a list of {@link dev.varve.commands.Condition conditions} and the changes
- * to make if all of them hold. {@link dev.varve.commands.WriteSequencer} puts commands into one order and decides each
- * of them against the applied state ({@link dev.varve.commands.StateReader}) and its own uncommitted writes. It sends
- * the resulting puts and deletes to the log ({@link dev.varve.commands.Proposer}). On a single node both are the store:
+ * <p>A {@link dev.varve.commands.Command} has conditions, plain changes and operations;
+ * {@link dev.varve.commands.Write} builds one. {@link dev.varve.commands.WriteSequencer} decides it against the applied
+ * state ({@link dev.varve.commands.StateReader}) and its own uncommitted writes, and sends the resulting puts and
+ * deletes to the log ({@link dev.varve.commands.Proposer}). {@link dev.varve.commands.LocalSequencer} does that for a
+ * store without a cluster:
  *
- * <pre>{@code
- * WriteSequencer sequencer = new WriteSequencer(
- *         StateReader.of(store, timeMicros), proposer, coldReads, SequencerLimits.defaults());
- * sequencer.submit(Command.deleteExisting(key), Durability.MAJORITY, callback);
- * }</pre>
+ * {@snippet class=dev.varve.commands.ManualExamples region=submit :
+ * Write write = new Write().ifAbsent(key).put(key, value).increment(counter, 1);
+ * sequencer.submit(write.command(Sender.SYSTEM), Durability.MAJORITY, callback);
+ * }
+ *
+ * <p>An operation is one small function. The view does the rest: order, rights, limits, expiry and reads from disk.
+ *
+ * {@snippet class=dev.varve.commands.ManualExamples region=operation :
+ * record Length(byte[] key) implements Operation.OnKey {
+ *     @Override
+ *     public Result apply(KeyView view) {
+ *         StoredValue value = view.get(key);
+ *         return Result.of(value == null ? 0 : value.bytes().length);
+ *     }
+ * }
+ * }
  *
  * <p>Threads: {@code submit} never blocks and may be called from any thread. The callback is called once, on the
- * caller's thread, the committing thread, a thread of the cold reads, or the thread of another caller. It must be
+ * caller's thread, the committing thread, a thread of the read pool, or the thread of another caller. It must be
  * quick, and must not block or throw. The sequencer holds no lock while it calls.
  */
 @NullMarked

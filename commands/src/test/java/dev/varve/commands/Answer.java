@@ -1,16 +1,22 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Result;
 import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The answer to a command. A second answer fails the test. */
-final class Answer implements CommandCallback {
+final class Answer implements Consumer<Outcome> {
 
     boolean given;
     /** The revision of the commit, or -1. */
     long committed = -1;
 
-    /** The counters of the commit. */
+    /** The results of the commit. */
+    List<Result> results = List.of();
+
+    /** The numbers in these results. */
     long[] counters = {};
 
     /** The index of the failed condition, or -1. */
@@ -25,26 +31,19 @@ final class Answer implements CommandCallback {
     Runnable then = () -> {};
 
     @Override
-    public void committed(long revision, long[] counters) {
-        committed = revision;
-        this.counters = counters;
-        give();
-    }
-
-    @Override
-    public void conditionFailed(int condition, long currentRevision) {
-        failedCondition = condition;
-        this.currentRevision = currentRevision;
-        give();
-    }
-
-    @Override
-    public void failed(StoreException failure) {
-        this.failure = failure;
-        give();
-    }
-
-    private void give() {
+    public void accept(Outcome outcome) {
+        switch (outcome) {
+            case Outcome.Committed done -> {
+                committed = done.revision();
+                results = done.results();
+                counters = results.stream().mapToLong(Result::number).toArray();
+            }
+            case Outcome.ConditionFailed unmet -> {
+                failedCondition = unmet.condition();
+                currentRevision = unmet.keyRevision();
+            }
+            case Outcome.Failed failed -> failure = failed.failure();
+        }
         if (given) {
             throw new AssertionError("answered twice");
         }

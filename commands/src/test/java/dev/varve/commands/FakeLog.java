@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
@@ -19,11 +20,10 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.IdentityHashMap;
+import java.util.Collection;
 import java.util.List;
-import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +39,9 @@ final class FakeLog implements StateReader, Proposer {
 
     /** Runs before a call that is made under the sequencer's lock returns. */
     Runnable underLock = () -> {};
+    /** Runs when a write has become visible. */
+    Runnable whenApplied = () -> {};
+
     /** Runs while a write is encoded. */
     Runnable whilePreparing = () -> {};
     /** Thrown when a write is encoded. */
@@ -80,7 +83,7 @@ final class FakeLog implements StateReader, Proposer {
     long usersRevision;
 
     /** The user who may write nothing, according to the last change of users that was applied. */
-    private String refused = "";
+    String refused = "";
 
     /** The same for the next change that is applied. */
     String refusedNext = "";
@@ -93,10 +96,17 @@ final class FakeLog implements StateReader, Proposer {
 
     ValueLimits limits = ValueLimits.of(StoreOptions.defaults());
 
+    /** Whether the store has the level at which keys are absent from their deadline on. */
+    boolean hidesOverdue = true;
+
+    /** The accesses that no sender may make. */
+    BiPredicate<Right.Kind, byte[]> forbidden = (right, key) -> false;
+
+    long wallAheadMicros;
+
     /** The time of the log. */
     long timeMicros;
 
-    private final IdentityHashMap<WriteBatch, Long> revisions = new IdentityHashMap<>();
     private long revision;
 
     @Override
@@ -138,17 +148,33 @@ final class FakeLog implements StateReader, Proposer {
     }
 
     @Override
-    public OptionalLong lookupRevision(byte[] key) {
-        return isCold(key) ? OptionalLong.empty() : OptionalLong.of(revision(state.get(key)));
+    public @Nullable StoreException refusal(Sender sender, Right.Kind right, byte[] key) {
+        return forbidden.test(right, key)
+                ? new StoreException(StoreException.Kind.NOT_ALLOWED, "may not " + right)
+                : null;
     }
 
     @Override
-    public Lookup lookup(byte[] key) {
-        valueReads++;
-        if (isCold(key)) {
+    public boolean hidesOverdue() {
+        return hidesOverdue;
+    }
+
+    @Override
+    public long wallMicros() {
+        return timeMicros + wallAheadMicros;
+    }
+
+    @Override
+    public Lookup lookup(byte[] key, boolean resident) {
+        if (resident && isCold(key)) {
             return Lookup.COLD;
         }
-        return found(state.get(key));
+        valueReads++;
+        Lookup found = found(state.get(key));
+        if (!resident) {
+            read();
+        }
+        return found;
     }
 
     private Lookup found(@Nullable Entry entry) {
@@ -164,14 +190,14 @@ final class FakeLog implements StateReader, Proposer {
     }
 
     @Override
-    public Optional<KeyVersion> lookupVersion(byte[] key) {
-        return isCold(key) ? Optional.empty() : Optional.of(versionOf(state.get(key)));
-    }
-
-    @Override
-    public KeyVersion version(byte[] key) {
+    public @Nullable KeyVersion version(byte[] key, boolean resident) {
+        if (resident && isCold(key)) {
+            return null;
+        }
         KeyVersion found = versionOf(state.get(key));
-        read(key);
+        if (!resident) {
+            read();
+        }
         return found;
     }
 
@@ -181,14 +207,9 @@ final class FakeLog implements StateReader, Proposer {
     }
 
     @Override
-    public Lookup lookupNote(byte[] key) {
+    public Lookup lookupNote(byte[] key, boolean resident) {
         Entry entry = notes.get(key);
-        return coldNotes ? Lookup.COLD : entry == null ? Lookup.ABSENT : Lookup.found(entry);
-    }
-
-    @Override
-    public @Nullable Entry note(byte[] key) {
-        return notes.get(key);
+        return coldNotes && resident ? Lookup.COLD : entry == null ? Lookup.ABSENT : Lookup.found(entry);
     }
 
     long countNotes(byte[] from, byte[] to) {
@@ -223,33 +244,16 @@ final class FakeLog implements StateReader, Proposer {
     }
 
     @Override
-    public long revision(byte[] key) {
-        return revision(read(key));
-    }
-
-    private static long revision(@Nullable Entry entry) {
-        return entry == null ? 0 : entry.revision();
-    }
-
-    @Override
     public int valueLength(byte[] key) {
         Entry entry = state.get(key);
         return entry == null ? 0 : entry.value().length;
     }
 
-    @Override
-    public Lookup find(byte[] key) {
-        valueReads++;
-        return found(read(key));
-    }
-
-    private @Nullable Entry read(byte[] key) {
+    private void read() {
         if (readFailure != null) {
             throw readFailure;
         }
-        Entry entry = state.get(key);
         whileReading.run();
-        return entry;
     }
 
     /** Makes the next accepted write visible. */
@@ -269,12 +273,13 @@ final class FakeLog implements StateReader, Proposer {
                 case Mutation.DeleteRange delete -> state.keySet().removeIf(delete.range()::contains);
             }
         }
-        if (next.rows != null && !applyRows(next.rows)) {
+        if (next.rows != null && !applyRows(next.rows) && next.batch.isEmpty()) {
             usersRevision = revision;
             refused = refusedNext;
         }
-        revisions.put(next.batch, revision);
+
         applied.add(new Applied(next.callback, revision));
+        whenApplied.run();
         return true;
     }
 
@@ -304,11 +309,21 @@ final class FakeLog implements StateReader, Proposer {
 
     /** Returns the command that ends all keys whose deadline has passed, or null if there is none. */
     @Nullable
-    Command expireDue(WriteSequencer sequencer) {
-        List<byte[]> due = List.copyOf(
-                notes.subMap(DeadlineRow.of(0), DeadlineRow.of(timeMicros + 1)).keySet());
-        Command command = due.isEmpty() ? null : sequencer.expiry().command(due);
-        return command == null || command.computed().isEmpty() ? null : command;
+    Command expireDue() {
+        List<byte[]> due = noteKeys(DeadlineRow.of(0), DeadlineRow.of(timeMicros + 1), Integer.MAX_VALUE);
+        return due.isEmpty()
+                ? null
+                : Commands.of(List.of(new EndKeys(due, false))).by(Sender.SYSTEM);
+    }
+
+    /** Returns the time up to which the applied log says that deadlines have passed. */
+    long passedMicros() {
+        return ExpiryTime.of(notes.get(ExpiryTime.KEY));
+    }
+
+    /** Returns the deadline of an applied key, or 0. */
+    long deadline(byte[] key) {
+        return versionOf(state.get(key)).deadlineMicros();
     }
 
     /** Reports the next visible write. */
@@ -399,10 +414,9 @@ final class FakeLog implements StateReader, Proposer {
         return revision;
     }
 
-    /** Returns the revision of an applied batch, or null. */
-    @Nullable
-    Long revisionOf(WriteBatch batch) {
-        return revisions.get(batch);
+    /** Returns all applied keys. */
+    Collection<Entry> entries() {
+        return state.values();
     }
 
     /** Returns the current entry of a key, for the test itself. */
@@ -411,7 +425,8 @@ final class FakeLog implements StateReader, Proposer {
         return state.get(key);
     }
 
-    long revision() {
+    @Override
+    public long revision() {
         return revision;
     }
 

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
@@ -33,7 +32,7 @@ class LargeValuesTest {
 
     LargeValuesTest() {
         log.limits = new ValueLimits(5000, 10_000);
-        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 20_000, 1000));
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 20_000, 1000, 1000));
         for (int i = 0; i < KEYS; i++) {
             log.preload(key(i), new byte[4000]);
         }
@@ -47,8 +46,8 @@ class LargeValuesTest {
         IntStream.range(0, KEYS).forEach(i -> log.setCold(key(i), cold));
     }
 
-    private static Transaction onAllKeys(IntFunction<Operation> operation) {
-        return new Transaction(IntStream.range(0, KEYS).mapToObj(operation).toList());
+    private static List<Operation> onAllKeys(IntFunction<Operation> operation) {
+        return IntStream.range(0, KEYS).mapToObj(operation).toList();
     }
 
     private Answer submit(Command command) {
@@ -57,8 +56,8 @@ class LargeValuesTest {
         return answer;
     }
 
-    private Answer finish(Transaction transaction) {
-        Answer answer = submit(Command.transact(List.of(), transaction));
+    private Answer finish(List<Operation> transaction) {
+        Answer answer = submit(Commands.transact(List.of(), transaction));
         nothingIsLeftInFlight();
         return answer;
     }
@@ -69,14 +68,14 @@ class LargeValuesTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void operationsThatNeedNoValueReadNone(boolean cold) {
         makeCold(cold);
-        Transaction transaction = onAllKeys(i -> switch (i % 4) {
+        List<Operation> transaction = onAllKeys(i -> switch (i % 4) {
             case 0 -> new Operation.Delete(key(i), null);
             case 1 -> Operation.Get.withoutValue(key(i));
             case 2 -> new Operation.Set(key(i), key(i), Expiry.KEEP, Operation.Set.Only.PRESENT, null, false);
@@ -92,8 +91,8 @@ class LargeValuesTest {
     void aLengthDecidesAConditionOrACounterWithoutTheValue() {
         makeCold(true);
         Answer compared = submit(
-                Command.writeIf(List.of(new Condition.ValueIs(key(0), key(0))), new WriteBatch().delete(key(0))));
-        Answer counted = submit(Command.increment(key(1), 1));
+                Commands.writeIf(List.of(new Condition.ValueIs(key(0), key(0))), new WriteBatch().delete(key(0))));
+        Answer counted = submit(Commands.increment(key(1), 1));
         int lookups = log.valueReads;
         nothingIsLeftInFlight();
 
@@ -114,7 +113,7 @@ class LargeValuesTest {
         assertThat(finish(onAllKeys(i -> new Operation.Get(key(0)))).failure).hasMessageContaining("would return");
         assertThat(finish(onAllKeys(i -> new Operation.WriteAt(key(KEYS + i), 4000, one))).failure)
                 .hasMessageContaining("would store");
-        assertThat(finish(new Transaction(Collections.nCopies(100, new Operation.Append(key(0), one)))).failure)
+        assertThat(finish(Collections.nCopies(100, new Operation.Append(key(0), one))).failure)
                 .hasMessageContaining("too often");
         assertThat(log.revision()).isEqualTo(revision);
     }
@@ -125,10 +124,9 @@ class LargeValuesTest {
         makeCold(cold);
         List<Answer> answers = new ArrayList<>();
         for (int i = 0; i < 2 * KEYS; i++) {
-            answers.add(submit(Command.transact(
-                    List.of(), new Transaction(List.of(new Operation.Append(key(i % KEYS), new byte[] {
-                        (byte) (i / KEYS + 1)
-                    }))))));
+            answers.add(submit(Commands.transact(List.of(), List.of(new Operation.Append(key(i % KEYS), new byte[] {
+                (byte) (i / KEYS + 1)
+            })))));
             coldReads.runAll();
         }
 
@@ -147,13 +145,13 @@ class LargeValuesTest {
     @Test
     void largePutsAreEncodedOnlyWhenThereIsMemory() {
         log.limits = new ValueLimits(2 << 20, 2 << 20);
-        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 5 << 20, 1000));
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 5 << 20, 1000, 1000));
         int[] encoded = new int[1];
         log.whilePreparing = () -> encoded[0]++;
         List<Answer> answers = IntStream.range(0, 4)
-                .mapToObj(i -> submit(Command.put(key(i), new byte[1 << 20])))
+                .mapToObj(i -> submit(Commands.put(key(i), new byte[1 << 20])))
                 .toList();
-        Answer small = submit(Command.put(key(5), key(5)));
+        Answer small = submit(Commands.put(key(5), key(5)));
 
         assertThat(encoded[0]).as("the first two and the small one").isEqualTo(3);
         nothingIsLeftInFlight();
@@ -163,8 +161,7 @@ class LargeValuesTest {
     @Test
     void writesThatWaitForMemoryFailWhenLeadershipIsLost() {
         List<Answer> answers = IntStream.range(0, KEYS)
-                .mapToObj(i -> submit(
-                        Command.transact(List.of(), new Transaction(List.of(new Operation.Append(key(i), key(i)))))))
+                .mapToObj(i -> submit(Commands.transact(List.of(), List.of(new Operation.Append(key(i), key(i))))))
                 .toList();
 
         sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "another node leads"));
@@ -174,12 +171,13 @@ class LargeValuesTest {
 
     @Test
     void nothingIsWrittenIfTheSenderHasNoMemoryForTheResults() {
-        Transaction transaction =
-                new Transaction(List.of(new Operation.Delete(key(0), null, true), new Operation.DeleteAll()), 3999);
-
-        finish(transaction);
-
-        assertThat(transaction.results()).containsExactly(new Result(Result.Failure.RESULTS_TOO_LARGE, 4000, null));
+        Answer answer = submit(new Write()
+                .add(new Operation.Delete(key(0), null, true))
+                .add(new Operation.DeleteAll())
+                .continueOnFailure(3999)
+                .command(Sender.ANONYMOUS));
+        nothingIsLeftInFlight();
+        assertThat(answer.results).containsExactly(new Result(Result.Failure.RESULTS_TOO_LARGE, 4000, null));
         assertThat(log.applied(key(0))).isNotNull();
     }
 }

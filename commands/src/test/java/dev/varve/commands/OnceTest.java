@@ -31,7 +31,7 @@ final class OnceTest {
     private final FakeLog log = new FakeLog();
     private final ManualExecutor coldReads = new ManualExecutor();
     private final WriteSequencer sequencer =
-            new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 1 << 20, LIMIT));
+            new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 1 << 20, LIMIT, 1000));
 
     @BeforeEach
     void timeGoesOn() {
@@ -44,7 +44,7 @@ final class OnceTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
     }
 
     private Answer submit(Command command) {
@@ -67,12 +67,12 @@ final class OnceTest {
 
     @Test
     void aRepetitionGetsTheAnswerOfTheFirstAndChangesNothing() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
-        submit(Command.put(A, TWO));
+        submit(Commands.put(A, TWO));
         log.commitAll();
 
-        Answer again = submit(named("k", Command.put(A, ONE)));
+        Answer again = submit(named("k", Commands.put(A, ONE)));
 
         assertThat(again.committed).isEqualTo(first.committed);
         assertThat(value()).isEqualTo("2");
@@ -80,9 +80,9 @@ final class OnceTest {
 
     @Test
     void aRepetitionOfWhatIsOnItsWayWaitsForItAndGetsItsAnswer() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
-        Answer again = submit(named("k", Command.put(A, ONE)));
-        Answer later = submit(Command.put(A, TWO));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
+        Answer again = submit(named("k", Commands.put(A, ONE)));
+        Answer later = submit(Commands.put(A, TWO));
         assertThat(again.given).isFalse();
         log.commitAll();
 
@@ -93,10 +93,10 @@ final class OnceTest {
 
     @Test
     void aRepetitionOfWhatFailedIsDecidedAfresh() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
         log.fail(lost, false);
         log.reportFailures();
-        Answer again = submit(named("k", Command.put(A, ONE)));
+        Answer again = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
 
         assertThat(first.failure).isSameAs(lost);
@@ -105,12 +105,12 @@ final class OnceTest {
 
     @Test
     void aRepetitionIsKnownInALaterEpoch() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
         sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "not I"));
         sequencer.resume(log);
 
-        assertThat(submit(named("k", Command.put(A, ONE))).committed).isEqualTo(first.committed);
+        assertThat(submit(named("k", Commands.put(A, ONE))).committed).isEqualTo(first.committed);
         assertThat(log.pending()).isZero();
     }
 
@@ -123,11 +123,11 @@ final class OnceTest {
         log.whilePreparing = () -> {
             log.whilePreparing = () -> {};
             log.timeMicros += HOUR;
-            second[0] = submit(named("k", Command.put(A, ONE)));
+            second[0] = submit(named("k", Commands.put(A, ONE)));
             log.commitAll();
         };
 
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
 
         assertThat(log.pending()).isZero();
         assertThat(first.committed).isPositive().isEqualTo(second[0].committed);
@@ -140,11 +140,11 @@ final class OnceTest {
     @Test
     @Timeout(value = 10, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void aRequestIsTakenThoughTimeFallsBackBehindTheTurnOfTheHour() {
-        submit(named("k", Command.put(A, ONE)));
+        submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
         log.timeMicros -= HOUR;
 
-        Answer next = submit(named("next", Command.put(A, TWO)));
+        Answer next = submit(named("next", Commands.put(A, TWO)));
         log.commitAll();
 
         assertThat(next.committed).isPositive();
@@ -152,13 +152,13 @@ final class OnceTest {
 
     @Test
     void aRefusalIsRememberedWhateverHappensAfterwards() {
-        Answer first = submit(named("k", Command.deleteExisting(A)));
+        Answer first = submit(named("k", Commands.deleteExisting(A)));
         log.commitAll();
         assertThat(first.failedCondition).isZero();
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.commitAll();
 
-        Answer again = submit(named("k", Command.deleteExisting(A)));
+        Answer again = submit(named("k", Commands.deleteExisting(A)));
 
         assertThat(again.failedCondition).isZero();
         assertThat(again.currentRevision).isZero();
@@ -167,22 +167,22 @@ final class OnceTest {
 
     @Test
     void aRefusalThatIsRememberedRestsOnWhatIsCommitted() {
-        Answer put = submit(Command.put(A, ONE));
-        Answer refused = submit(named("k", Command.putIfAbsent(A, TWO)));
+        Answer put = submit(Commands.put(A, ONE));
+        Answer refused = submit(named("k", Commands.putIfAbsent(A, TWO)));
         assertThat(refused.given).isFalse();
         log.commitAll();
 
         assertThat(refused.currentRevision).isEqualTo(put.committed);
-        assertThat(submit(named("k", Command.putIfAbsent(A, TWO))).currentRevision)
+        assertThat(submit(named("k", Commands.putIfAbsent(A, TWO))).currentRevision)
                 .isEqualTo(put.committed);
     }
 
     @Test
     void anotherRequestUnderTheSameKeyIsRefused() {
-        submit(named("k", Command.put(A, ONE)));
-        Answer pending = submit(named("k", Command.put(A, TWO)));
+        submit(named("k", Commands.put(A, ONE)));
+        Answer pending = submit(named("k", Commands.put(A, TWO)));
         log.commitAll();
-        Answer committed = submit(named("k", Command.deleteExisting(A)));
+        Answer committed = submit(named("k", Commands.deleteExisting(A)));
 
         assertThat(kind(pending)).isEqualTo(StoreException.Kind.REQUEST_REUSED);
         assertThat(kind(committed)).isEqualTo(StoreException.Kind.REQUEST_REUSED);
@@ -191,12 +191,12 @@ final class OnceTest {
 
     @Test
     void whatIsRememberedMayHaveToBeReadFromTheDisk() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
         log.coldNotes = true;
 
-        Answer again = submit(named("k", Command.put(A, ONE)));
-        Answer fresh = submit(named("new", Command.put(A, TWO)));
+        Answer again = submit(named("k", Commands.put(A, ONE)));
+        Answer fresh = submit(named("new", Commands.put(A, TWO)));
         assertThat(again.given).isFalse();
         coldReads.runAll();
         log.commitAll();
@@ -207,13 +207,13 @@ final class OnceTest {
 
     @Test
     void aRequestIsRememberedForAnHourAndForgottenAfterTwo() {
-        Answer first = submit(named("k", Command.put(A, ONE)));
+        Answer first = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
         log.timeMicros += HOUR;
-        assertThat(submit(named("k", Command.put(A, ONE))).committed).isEqualTo(first.committed);
+        assertThat(submit(named("k", Commands.put(A, ONE))).committed).isEqualTo(first.committed);
 
         log.timeMicros += HOUR;
-        submit(named("other", Command.put(A, TWO)));
+        submit(named("other", Commands.put(A, TWO)));
         log.commitAll();
 
         assertThat(log.countNotes(RequestRecord.bound(0, 0), RequestRecord.bound(Integer.MAX_VALUE, 0)))
@@ -224,20 +224,20 @@ final class OnceTest {
     @Test
     void aFullTableRefusesAndForgetsNothing() {
         for (int i = 0; i < LIMIT; i++) {
-            submit(named("k" + i, Command.put(A, ONE)));
+            submit(named("k" + i, Commands.put(A, ONE)));
         }
-        Answer refused = submit(named("one more", Command.put(A, TWO)));
+        Answer refused = submit(named("one more", Commands.put(A, TWO)));
         log.commitAll();
 
         assertThat(kind(refused)).isEqualTo(StoreException.Kind.REQUEST_TABLE_FULL);
-        assertThat(submit(named("k0", Command.put(A, ONE))).committed).isEqualTo(1);
-        Answer unnamed = submit(Command.put(A, TWO));
+        assertThat(submit(named("k0", Commands.put(A, ONE))).committed).isEqualTo(1);
+        Answer unnamed = submit(Commands.put(A, TWO));
         log.commitAll();
         assertThat(unnamed.committed).isEqualTo(LIMIT + 1);
     }
 
     private Answer put(String user, String key) {
-        Answer answer = submit(named(key, Command.put(A, ONE).by(new Sender(user, 0, 0))));
+        Answer answer = submit(named(key, Commands.put(A, ONE).by(new Sender(user, 0, 0))));
         coldReads.runAll();
         log.commitAll();
         coldReads.runAll();
@@ -280,51 +280,51 @@ final class OnceTest {
     @Test
     void theRowsOfEarlierEpochsCount() {
         for (int i = 0; i < LIMIT; i++) {
-            submit(named("k" + i, Command.put(A, ONE)));
+            submit(named("k" + i, Commands.put(A, ONE)));
         }
         coldReads.runAll();
         log.commitAll();
         sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "not I"));
         sequencer.resume(log);
-        submit(named("before they are counted", Command.put(A, ONE)));
+        submit(named("before they are counted", Commands.put(A, ONE)));
         coldReads.runAll();
 
-        assertThat(submit(named("one more", Command.put(A, TWO))).failure).isNotNull();
+        assertThat(submit(named("one more", Commands.put(A, TWO))).failure).isNotNull();
     }
 
     @Test
     void aCountThatFailsIsRepeated() {
         for (int i = 0; i < LIMIT - 1; i++) {
-            submit(named("k" + i, Command.put(A, ONE)));
+            submit(named("k" + i, Commands.put(A, ONE)));
         }
         log.commitAll();
         sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "not I"));
         sequencer.resume(log);
         log.countFailure = new StoreException(StoreException.Kind.CORRUPTION, "damaged");
-        submit(named("the last one", Command.put(A, ONE)));
+        submit(named("the last one", Commands.put(A, ONE)));
         log.commitAll();
         coldReads.runAll();
 
         log.countFailure = null;
         log.timeMicros += TimeUnit.MINUTES.toMicros(1);
-        assertThat(submit(named("not counted yet", Command.put(A, ONE))).failure)
+        assertThat(submit(named("not counted yet", Commands.put(A, ONE))).failure)
                 .isNull();
         coldReads.runAll();
 
-        assertThat(submit(named("one more", Command.put(A, TWO))).failure)
+        assertThat(submit(named("one more", Commands.put(A, TWO))).failure)
                 .extracting(StoreException::kind)
                 .isEqualTo(StoreException.Kind.REQUEST_TABLE_FULL);
     }
 
     @Test
     void aSlotOfANodeRemembersItsLastCommandOnly() {
-        Command put = Command.put(A, ONE);
+        Command put = Commands.put(A, ONE);
         Answer first = submit(put.named(RequestId.ofNode(7, 0, 1)));
-        Answer next = submit(Command.put(A, TWO).named(RequestId.ofNode(7, 0, 2)));
+        Answer next = submit(Commands.put(A, TWO).named(RequestId.ofNode(7, 0, 2)));
         log.commitAll();
 
         Answer delayed = submit(put.named(RequestId.ofNode(7, 0, 1)));
-        Answer again = submit(Command.put(A, TWO).named(RequestId.ofNode(7, 0, 2)));
+        Answer again = submit(Commands.put(A, TWO).named(RequestId.ofNode(7, 0, 2)));
 
         assertThat(first.committed).isEqualTo(1);
         assertThat(kind(delayed)).isEqualTo(StoreException.Kind.OUTCOME_UNKNOWN);
@@ -334,10 +334,10 @@ final class OnceTest {
 
     @Test
     void aNodesCommandThatWasRefusedChangesNothingWhenItComesAgain() {
-        Command delete = Command.deleteExisting(A).named(RequestId.ofNode(7, 0, 1));
+        Command delete = Commands.deleteExisting(A).named(RequestId.ofNode(7, 0, 1));
         Answer refused = submit(delete);
         log.commitAll();
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.commitAll();
 
         Answer again = submit(delete);
@@ -350,8 +350,8 @@ final class OnceTest {
 
     @Test
     void aNamedCommandMayRestOnAPutThatIsOnItsWay() {
-        submit(Command.put(A, ONE));
-        submit(named("k", Command.deleteExisting(A)));
+        submit(Commands.put(A, ONE));
+        submit(named("k", Commands.deleteExisting(A)));
         assertThat(log.pending()).isEqualTo(2);
         log.commitAll();
 
@@ -360,8 +360,9 @@ final class OnceTest {
 
     @Test
     void aNamedCommandMayRemoveARange() {
-        submit(Command.put(A, ONE));
-        Command all = Command.write(new WriteBatch().deleteRange(KeyRange.all()).put(A, TWO));
+        submit(Commands.put(A, ONE));
+        Command all =
+                Commands.write(new WriteBatch().deleteRange(KeyRange.all()).put(A, TWO));
         Answer first = submit(named("k", all));
         Answer again = submit(named("k", all));
         log.commitAll();
@@ -375,10 +376,10 @@ final class OnceTest {
     void whatIsRefusedTakesNoRoomAmongThoseThatAreRemembered() {
         for (int i = 0; i <= LIMIT; i++) {
             log.refuseNext = new StoreException(StoreException.Kind.DISK_FULL, "the disk is full");
-            assertThat(kind(submit(named("k", Command.put(A, ONE))))).isEqualTo(StoreException.Kind.DISK_FULL);
+            assertThat(kind(submit(named("k", Commands.put(A, ONE))))).isEqualTo(StoreException.Kind.DISK_FULL);
         }
 
-        Answer answer = submit(named("k", Command.put(A, ONE)));
+        Answer answer = submit(named("k", Commands.put(A, ONE)));
         log.commitAll();
         assertThat(answer.committed).isPositive();
     }
@@ -392,7 +393,7 @@ final class OnceTest {
     @Test
     void aSlotOfAClientTakesOneRowHoweverManyRequestsItHas() {
         for (int i = 1; i <= 10 * LIMIT; i++) {
-            Answer answer = submit(named(SLOT + i, Command.put(A, ONE)));
+            Answer answer = submit(named(SLOT + i, Commands.put(A, ONE)));
             coldReads.runAll();
             log.commitAll();
             assertThat(answer.committed).isEqualTo(i);
@@ -404,15 +405,15 @@ final class OnceTest {
 
     @Test
     void aRepetitionInASlotIsAnsweredAndALateRequestIsRefused() {
-        submit(named(SLOT + 8, Command.put(A, ONE)));
+        submit(named(SLOT + 8, Commands.put(A, ONE)));
         coldReads.runAll();
-        Answer first = submit(named(SLOT + 9, Command.put(A, TWO)));
-        Answer whileOnItsWay = submit(named(SLOT + 9, Command.put(A, TWO)));
+        Answer first = submit(named(SLOT + 9, Commands.put(A, TWO)));
+        Answer whileOnItsWay = submit(named(SLOT + 9, Commands.put(A, TWO)));
         log.commitAll();
 
-        Answer again = submit(named(SLOT + 9, Command.put(A, TWO)));
-        Answer another = submit(named(SLOT + 9, Command.put(A, ONE)));
-        Answer late = submit(named(SLOT + 8, Command.put(A, ONE)));
+        Answer again = submit(named(SLOT + 9, Commands.put(A, TWO)));
+        Answer another = submit(named(SLOT + 9, Commands.put(A, ONE)));
+        Answer late = submit(named(SLOT + 8, Commands.put(A, ONE)));
 
         assertThat(first.committed).isEqualTo(2);
         assertThat(again.committed).isEqualTo(2);
@@ -424,17 +425,17 @@ final class OnceTest {
 
     @Test
     void anotherLeaderKnowsTheNewestRequestOfASlot() {
-        submit(named(SLOT + 10, Command.put(A, TWO)));
+        submit(named(SLOT + 10, Commands.put(A, TWO)));
         coldReads.runAll();
         log.commitAll();
         sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "not I"));
         sequencer.resume(log);
         log.timeMicros += HOUR;
 
-        Answer again = submit(named(SLOT + 10, Command.put(A, TWO)));
-        Answer late = submit(named(SLOT + 9, Command.put(A, ONE)));
+        Answer again = submit(named(SLOT + 10, Commands.put(A, TWO)));
+        Answer late = submit(named(SLOT + 9, Commands.put(A, ONE)));
         coldReads.runAll();
-        Answer next = submit(named(SLOT + 11, Command.deleteExisting(A)));
+        Answer next = submit(named(SLOT + 11, Commands.deleteExisting(A)));
         coldReads.runAll();
         log.commitAll();
 
@@ -446,16 +447,16 @@ final class OnceTest {
 
     @Test
     void aRequestInASlotThatFailedIsDecidedAfreshAndKeepsTheRowOfBefore() {
-        submit(named(SLOT + 1, Command.put(A, ONE)));
+        submit(named(SLOT + 1, Commands.put(A, ONE)));
         coldReads.runAll();
         log.commitAll();
-        Answer failed = submit(named(SLOT + 2, Command.put(A, TWO)));
+        Answer failed = submit(named(SLOT + 2, Commands.put(A, TWO)));
         log.fail(lost, false);
         log.reportFailures();
 
         assertThat(failed.failure).isSameAs(lost);
-        assertThat(submit(named(SLOT + 1, Command.put(A, ONE))).committed).isEqualTo(1);
-        Answer again = submit(named(SLOT + 2, Command.put(A, TWO)));
+        assertThat(submit(named(SLOT + 1, Commands.put(A, ONE))).committed).isEqualTo(1);
+        Answer again = submit(named(SLOT + 2, Commands.put(A, TWO)));
         log.commitAll();
         assertThat(again.committed).isEqualTo(2);
     }
@@ -472,7 +473,7 @@ final class OnceTest {
                 "@s/1/1",
                 session + "/1/9999999999999999999",
                 session + "/1/1/1")) {
-            submit(named(name, Command.put(A, ONE)));
+            submit(named(name, Commands.put(A, ONE)));
             log.commitAll();
             assertThat(rows()).as(name).isEqualTo(1);
             log.timeMicros += 3 * HOUR;

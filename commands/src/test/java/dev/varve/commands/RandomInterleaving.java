@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.SequencerModel.Issued;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -15,14 +17,14 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One run of the sequencer in which a seeded generator chooses each step: a command arrives, a write becomes visible or
- * is reported, a write fails with all later ones, a cold read ends, or leadership is lost. Steps also happen during
- * reads, during callbacks, and during the calls under the lock.
+ * is reported, a write fails with all later ones, a slow run is made, users change, or leadership is lost. Steps also
+ * happen during reads, during callbacks, and during the calls under the lock.
  */
 final class RandomInterleaving {
 
@@ -43,9 +45,10 @@ final class RandomInterleaving {
     private final WriteSequencer sequencer;
     private final List<Issued> history = new ArrayList<>();
     private final boolean mayFail;
+    private final List<Throwable> escaped = new ArrayList<>();
     private int depth;
     private boolean suspended;
-    private boolean expiring;
+    private final List<SequencerModel.State> states = new ArrayList<>();
     private int epoch;
 
     RandomInterleaving(long seed, ExecutorService committer) {
@@ -53,10 +56,16 @@ final class RandomInterleaving {
         this.committer = committer;
         boolean tight = chance(10);
         this.sequencer = new WriteSequencer(
-                log, logOfThisEpoch(), coldReads, tight ? new SequencerLimits(6, 100, 1) : SequencerLimits.defaults());
+                log,
+                logOfThisEpoch(),
+                coldReads,
+                new SequencerLimits(tight ? 6 : 1000, tight ? 300 : 1 << 20, 1, chance(30) ? random.nextInt(3) : 1000));
         this.mayFail = chance(70);
         log.underLock = this::underLock;
         log.whileReading = this::inTheMidst;
+        log.whenApplied = this::noteState;
+        log.timeMicros = 1;
+        noteState();
     }
 
     /** Runs some steps, completes everything in flight, and checks all answers. */
@@ -66,16 +75,30 @@ final class RandomInterleaving {
             step();
         }
         settle();
-        for (Issued issued : history) {
-            issued.ended = log.ended.stream()
-                    .filter(end -> end.revision() == issued.answer.committed)
-                    .toList();
+        if (!escaped.isEmpty()) {
+            throw new AssertionError("a step has thrown", escaped.getFirst());
         }
-        new SequencerModel().check(history);
-        SequencerModel.checkLogged(history, log);
+        new SequencerModel(states, log.ended).check(List.of(history));
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
         return endings();
+    }
+
+    private void noteState() {
+        Map<Byte, SequencerModel.Stored> keys = new TreeMap<>();
+        for (Entry entry : log.entries()) {
+            long deadline = log.deadline(entry.key());
+            keys.put(
+                    entry.key()[0],
+                    new SequencerModel.Stored(SequencerModel.text(entry.value()), entry.revision(), deadline));
+            assertThat(deadline == 0
+                            || log.lookupNote(DeadlineRow.of(deadline, entry.key()), false)
+                                            .entry()
+                                    != null)
+                    .as("each deadline has its row")
+                    .isTrue();
+        }
+        states.add(new SequencerModel.State(keys, log.passedMicros(), log.refused));
     }
 
     private void step() {
@@ -111,6 +134,7 @@ final class RandomInterleaving {
                 log.readFailure =
                         log.readFailure == null ? new StoreException(StoreException.Kind.IO, "unreadable") : null;
             case 5 -> loseLeadership();
+            case 6 -> changeUsers();
             default -> {}
         }
     }
@@ -163,13 +187,13 @@ final class RandomInterleaving {
         while (chance(15)) {
             log.apply();
         }
-        if (chance(15)) {
+        if (depth < 100 && chance(15)) { // The committing thread itself gets here if a slow run has left the lock free.
             try {
                 depth += 100;
                 committer.submit(log::report).get(20, TimeUnit.SECONDS);
                 depth -= 100;
             } catch (Exception e) {
-                throw new AssertionError("the committing thread had to wait for the lock", e);
+                escaped.add(new AssertionError("the committing thread had to wait for the lock", e));
             }
         }
     }
@@ -178,15 +202,36 @@ final class RandomInterleaving {
     private void inTheMidst() {
         if (depth < 3) {
             depth++;
-            while (chance(30)) {
-                step();
+            try {
+                while (chance(30)) {
+                    step();
+                }
+            } catch (RuntimeException | Error e) { // The sequencer would take it for the failure of one command.
+                escaped.add(e);
             }
             depth--;
         }
     }
 
+    private void changeUsers() {
+        log.refusedNext = chance(50) ? "app" : "";
+        issue(Command.changeUsers(frames -> frames, new Sender("admin", log.usersRevision, 0)));
+    }
+
+    /** A node has checked the command against the users that it knows, and has refused it unless they were older. */
+    private Command bySomebody(Command command) {
+        return command.sender().equals(Sender.SYSTEM)
+                ? command
+                : command.by(
+                        new Sender(chance(50) ? "app" : "other", log.refused.isEmpty() ? log.usersRevision : 0, 0));
+    }
+
     private void issue() {
-        Issued issued = new Issued(command(), log.timeMicros);
+        issue(bySomebody(command()));
+    }
+
+    private void issue(Command command) {
+        Issued issued = new Issued(command, log);
         issued.answer.then = () -> {
             issued.visibleAtAnswer = log.revision();
             inTheMidst();
@@ -199,33 +244,43 @@ final class RandomInterleaving {
         byte[] key = key();
         byte[] value = VALUES[random.nextInt(VALUES.length)];
         log.timeMicros += random.nextInt(3);
-        return switch (random.nextInt(15)) {
-            case 10, 11 -> Command.increment(key, random.nextInt(5) - 1);
+        return switch (random.nextInt(20)) {
+            case 10, 11 -> Commands.increment(key, random.nextInt(5) - 1);
             case 12, 13 ->
-                Command.writeIf(conditions(), new WriteBatch())
-                        .computing(List.of(
-                                new ComputedChange.ExpiringPut(key, value, 1 + random.nextInt(20)),
-                                new ComputedChange.Increment(new byte[] {(byte) ((key[0] + 1) % KEYS)}, 1)));
-            case 14 -> {
-                Command expire = expiring ? null : expireDue();
-                yield expire == null ? Command.put(key, value) : expire;
-            }
-            case 9 -> Command.write(new WriteBatch().deleteRange(range()));
-            case 0, 1 -> Command.put(key, value);
-            case 2 -> Command.delete(key);
-            case 3 -> Command.putIfAbsent(key, value);
-            case 4 -> Command.deleteExisting(key);
-            case 5 -> Command.putIfRevision(key, value, likelyRevision(key));
-            default -> Command.writeIf(conditions(), effects());
+                Commands.of(
+                        conditions(),
+                        new WriteBatch(),
+                        List.of(
+                                new Operation.Set(key, value, Expiry.in(1 + random.nextInt(20))),
+                                new Operation.Add(new byte[] {(byte) ((key[0] + 1) % KEYS)}, 1)));
+            case 14 ->
+                chance(30)
+                        ? Command.logTime(log.timeMicros)
+                        : Commands.of(List.of(
+                                        new EndKeys(log.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10), chance(30))))
+                                .by(Sender.SYSTEM);
+            case 15, 16, 17 -> Commands.transact(new SequencerModel.Hop(key, 1 + random.nextInt(3), KEYS));
+            case 18, 19 -> Commands.transact(chance(50) ? List.of() : conditions(), operations(key, value));
+            case 9 -> Commands.write(new WriteBatch().deleteRange(range()));
+            case 0, 1 -> Commands.put(key, value);
+            case 2 -> Commands.delete(key);
+            case 3 -> Commands.putIfAbsent(key, value);
+            case 4 -> Commands.deleteExisting(key);
+            case 5 -> Commands.putIfRevision(key, value, likelyRevision(key));
+            default -> Commands.writeIf(conditions(), effects());
         };
     }
 
-    /** Any step may happen while the keys are read, except for the end of other keys. */
-    private @Nullable Command expireDue() {
-        expiring = true;
-        Command command = log.expireDue(sequencer);
-        expiring = false;
-        return command;
+    private List<Operation> operations(byte[] key, byte[] value) {
+        return switch (random.nextInt(6)) {
+            case 0 -> List.of(new Operation.Get(key), new Operation.Delete(key(), null, true));
+            case 1 -> List.of(new Operation.Copy(key, key(), chance(50), true));
+            case 2 -> List.of(new Operation.Get(key), new Operation.DeleteAll(), new Operation.Add(key(), 1));
+            case 3 -> List.of(new Operation.Set(key, value, Expiry.in(10), Operation.Set.Only.ABSENT, null, false));
+            default ->
+                List.of(new Operation.Expire(
+                        key, Expiry.in(1 + random.nextInt(20)), Operation.Expire.Deadlines.ALWAYS, null));
+        };
     }
 
     private List<Condition> conditions() {

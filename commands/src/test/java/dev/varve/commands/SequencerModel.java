@@ -1,198 +1,346 @@
 package dev.varve.commands;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.storage.Entry;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.StoredValue;
+import dev.varve.commands.operations.Times;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
-import java.math.BigInteger;
+import dev.varve.storage.StoreOptions;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reference for the sequencer: it executes one command after another on a map, in order of arrival.
+ * The reference for the sequencer: it carries out one command after another on a map.
  *
- * <p>The sequencer may execute commands without a common key in another order, but their answers do not reveal that.
- * Commands with a common key keep their order of arrival. So an execution in that order must produce every answer that
- * the sequencer gave.
+ * <p>Each write of the log must be what its command does in the state before it. An answer without a write must be what
+ * its command gets in some state between its submission and its answer. Commands that name a common key keep their
+ * order of arrival, unless the earlier one computes further keys.
  */
 final class SequencerModel {
 
-    /** A command with its answer, and the revision up to which the log was visible when the answer was given. */
+    /** A command with its answer, and the revisions that were visible at its submission and at its answer. */
     static final class Issued {
         final Command command;
         final Answer answer = new Answer();
+        final long micros;
+        final long visibleAtSubmission;
         long visibleAtAnswer = -1;
 
-        /** The cluster time at which the command was submitted. */
-        final long micros;
-
-        /** The keys that this command has ended. */
-        List<FakeLog.Ended> ended = List.of();
-
-        Issued(Command command, long micros) {
+        Issued(Command command, StateReader log) {
             this.command = command;
-            this.micros = micros;
+            this.micros = log.clusterMicros();
+            this.visibleAtSubmission = log.revision();
         }
     }
 
-    private final TreeMap<byte[], Entry> state = new TreeMap<>(Arrays::compareUnsigned);
-    private final TreeMap<byte[], Long> deadlines = new TreeMap<>(Arrays::compareUnsigned);
-    private final TreeMap<byte[], Long> lastWrite = new TreeMap<>(Arrays::compareUnsigned);
+    /** A key that is stored, perhaps after its deadline. */
+    record Stored(String value, long revision, long deadline) {}
 
-    /** Repeats all commands in order of arrival and checks every answer. */
-    void check(List<Issued> history) {
-        for (int i = 0; i < history.size(); i++) {
-            Issued issued = history.get(i);
-            String name = "command " + i + " of " + history.size() + " (" + issued.answer + ")";
-            assertThat(issued.answer.given).as(name).isTrue();
-            if (issued.answer.failedCondition >= 0) {
-                checkNegative(issued, name);
-            } else if (issued.answer.failure == null) {
-                checkCommitted(issued, name);
-            } else if (issued.answer.failure.kind() == StoreException.Kind.NOT_A_NUMBER
-                    || issued.answer.failure.kind() == StoreException.Kind.OUT_OF_RANGE) {
-                checkUncountable(issued, name);
+    /** The state at one revision. Keys have one byte. */
+    record State(Map<Byte, Stored> keys, long passedMicros, String refused) {}
+
+    /** Adds to the counter of a key that it computes from the values of others, as a script would. */
+    record Hop(byte[] key, int hops, int keyCount) implements Operation.OnKey {
+        @Override
+        public Result apply(KeyView view) {
+            byte[] next = key;
+            for (int i = 0; i < hops; i++) {
+                StoredValue found = view.get(next);
+                int step = 1 + (found == null ? 0 : Math.floorMod(Arrays.hashCode(found.bytes()), keyCount));
+                next = new byte[] {(byte) ((next[0] + step) % keyCount)};
             }
+            return new Operation.Add(next, 1).apply(view);
         }
+    }
+
+    /** Commands that are further apart are not in flight at the same time. */
+    private static final int NEAR = 400;
+
+    private final List<State> states;
+    private final List<FakeLog.Ended> ended;
+
+    /** @param states by revision */
+    SequencerModel(List<State> states, List<FakeLog.Ended> ended) {
+        this.states = states;
+        this.ended = ended;
     }
 
     /**
-     * Checks that the log contains exactly the commands that were reported as committed, with the reported revisions.
+     * Checks every answer, and that the log has nothing else.
+     *
+     * @param histories the commands of each thread, in their order of arrival
      */
-    static void checkLogged(List<Issued> history, FakeLog log) {
-        for (Issued issued : history) {
-            if (!issued.command.computed().isEmpty()) {
-                continue; // The log has another batch, with the results.
+    void check(List<List<Issued>> histories) {
+        Set<Long> explained = new HashSet<>();
+        histories.forEach(history -> checkAnswers(history, explained));
+        checkOtherWrites(explained);
+    }
+
+    private void checkAnswers(List<Issued> history, Set<Long> explained) {
+        for (int i = 0; i < history.size(); i++) {
+            Issued issued = history.get(i);
+            Answer answer = issued.answer;
+            String name = "command " + i + " of " + history.size() + " (" + answer + ")";
+            assertThat(answer.given).as(name).isTrue();
+            if (answer.committed > 0) {
+                assertThat(explained.add(answer.committed)).as(name).isTrue();
+                checkWrite(issued, name);
+                assertThat(earlierWrites(history, i))
+                        .as(name + ": overtook an earlier write")
+                        .allMatch(revision -> revision < answer.committed);
+            } else if (!endsKeys(issued) && (answer.failure == null || isComputed(answer.failure))) {
+                checkAnswer(issued, earlierWrites(history, i), latest(history, i), name);
             }
-            Long logged = log.revisionOf(issued.command.effects());
-            assertThat(logged == null ? -1 : logged)
-                    .as(issued.answer.toString())
-                    .isEqualTo(issued.answer.committed);
         }
     }
 
-    private void checkNegative(Issued issued, String name) {
-        for (int i = 0; i < issued.command.conditions().size(); i++) {
-            Condition condition = issued.command.conditions().get(i);
-            Entry current = state.get(condition.key());
-            long written = lastWrite.getOrDefault(condition.key(), 0L);
-            assertThat(written)
-                    .as(name + ": it rests on a write that was not committed")
-                    .isLessThanOrEqualTo(issued.visibleAtAnswer);
-            if (!holds(condition, current)) {
-                assertThat(issued.answer.failedCondition).as(name).isEqualTo(i);
-                assertThat(issued.answer.currentRevision).as(name).isEqualTo(revision(current));
-                return;
+    private void checkOtherWrites(Set<Long> explained) {
+        for (int revision = 1; revision < states.size(); revision++) {
+            State before = states.get(revision - 1);
+            State after = states.get(revision);
+            assertThat(after.passedMicros).as("the logged time").isGreaterThanOrEqualTo(before.passedMicros);
+            if (!explained.contains((long) revision)) {
+                assertThat(after.keys)
+                        .as("revision %d belongs to no command", revision)
+                        .isEqualTo(before.keys);
             }
         }
-        throw new AssertionError(name + ": all conditions hold");
     }
 
-    private void checkCommitted(Issued issued, String name) {
-        for (Condition condition : issued.command.conditions()) {
-            assertThat(holds(condition, state.get(condition.key())))
-                    .as(name + ": " + condition)
-                    .isTrue();
+    private static boolean isComputed(StoreException failure) {
+        return failure.kind() == StoreException.Kind.NOT_A_NUMBER || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
+    }
+
+    private static boolean endsKeys(Issued issued) {
+        return issued.command.operations().stream()
+                .anyMatch(each -> each instanceof EndKeys || each instanceof ExpiryTime);
+    }
+
+    /** Returns the revisions of the commands that must precede one, and were not visible at its submission. */
+    private static List<Long> earlierWrites(List<Issued> history, int index) {
+        Issued issued = history.get(index);
+        List<Long> revisions = new ArrayList<>();
+        for (Issued earlier : history.subList(Math.max(0, index - NEAR), index)) {
+            if (earlier.answer.committed > issued.visibleAtSubmission && precedes(earlier.command, issued.command)) {
+                revisions.add(earlier.answer.committed);
+            }
         }
+        return revisions;
+    }
+
+    /** Returns the latest revision whose state a command without a write may see. */
+    private static long latest(List<Issued> history, int index) {
+        Issued issued = history.get(index);
+        long revision = issued.visibleAtAnswer;
+        for (Issued later : history.subList(index + 1, Math.min(history.size(), index + NEAR))) {
+            long committed = later.answer.committed;
+            if (committed > 0 && committed <= revision && precedes(issued.command, later.command)) {
+                revision = committed - 1;
+            }
+        }
+        return revision;
+    }
+
+    private static boolean precedes(Command earlier, Command later) {
+        return earlier.operations().stream().noneMatch(Hop.class::isInstance)
+                && (earlier.keys().stream().anyMatch(key -> names(later, key))
+                        || later.keys().stream().anyMatch(key -> names(earlier, key))
+                        || earlier.ranges().stream()
+                                .anyMatch(range -> later.ranges().stream().anyMatch(range::overlaps)));
+    }
+
+    private static boolean names(Command command, byte[] key) {
+        return command.keys().stream().anyMatch(each -> Arrays.equals(each, key))
+                || command.ranges().stream().anyMatch(range -> range.contains(key));
+    }
+
+    private void checkWrite(Issued issued, String name) {
         long revision = issued.answer.committed;
         assertThat(revision).as(name + ": answered before its commit").isLessThanOrEqualTo(issued.visibleAtAnswer);
-        for (Mutation mutation : issued.command.effects().mutations()) {
-            switch (mutation) {
-                case Mutation.OfValue put -> put(put.key(), put.value(), 0, revision, name);
-                case Mutation.Delete delete -> {
-                    checkWritten(delete.key(), revision, name);
-                    state.remove(delete.key());
-                }
-                case Mutation.DeleteRange delete -> {
-                    for (byte[] key : List.copyOf(lastWrite.keySet())) {
-                        if (delete.range().contains(key)) {
-                            checkWritten(key, revision, name);
-                        }
-                    }
-                    state.keySet().removeIf(delete.range()::contains);
+        State before = states.get((int) revision - 1);
+        assertThat(issued.command.sender().user())
+                .as(name + ": its user may not write")
+                .isNotEqualTo(before.refused.isEmpty() ? "nobody" : before.refused);
+        Serial serial = new Serial(issued, before, revision);
+        if (endsKeys(issued)) {
+            ended.stream().filter(end -> end.revision() == revision).forEach(end -> {
+                assertThat(serial.keys.remove(end.key()[0]))
+                        .as(name)
+                        .extracting(Stored::deadline)
+                        .isEqualTo(end.deadlineMicros());
+                assertThat(end.deadlineMicros()).as(name).isPositive().isLessThanOrEqualTo(issued.micros);
+            });
+        } else {
+            assertThat(serial.run()).as(name).isEqualTo(describe(issued.answer));
+        }
+        assertThat(states.get((int) revision).keys).as(name).isEqualTo(serial.keys);
+    }
+
+    private void checkAnswer(Issued issued, List<Long> earlierWrites, long latest, String name) {
+        List<String> possible = new ArrayList<>();
+        for (long revision = issued.visibleAtSubmission;
+                revision <= latest && !possible.contains(describe(issued.answer));
+                revision++) {
+            State state = states.get((int) revision);
+            Serial serial = new Serial(issued, state, -1);
+            String answer = serial.run();
+            long seen = revision;
+            boolean misses = earlierWrites.stream().anyMatch(write -> write > seen && changes(write, serial.read));
+            possible.add(
+                    misses
+                            ? "too early"
+                            : issued.answer.committed == 0 && !serial.keys.equals(state.keys) ? "a write" : answer);
+        }
+        assertThat(possible).as(name).contains(describe(issued.answer));
+    }
+
+    private boolean changes(long revision, Set<Byte> keys) {
+        Map<Byte, Stored> before = states.get((int) revision - 1).keys;
+        Map<Byte, Stored> after = states.get((int) revision).keys;
+        return keys.stream().anyMatch(key -> !Objects.equals(before.get(key), after.get(key)));
+    }
+
+    private static String describe(Answer answer) {
+        if (answer.failure != null) {
+            return answer.failure.kind().name();
+        }
+        return answer.failedCondition >= 0
+                ? answer.failedCondition + " at " + answer.currentRevision
+                : describe(answer.results);
+    }
+
+    private static String describe(List<Result> results) {
+        return results.stream()
+                .map(each -> each.failure() + " " + each.number() + " " + Arrays.toString(each.value()))
+                .toList()
+                .toString();
+    }
+
+    /** One command on a copy of one state. */
+    private static final class Serial implements KeyView {
+        private final Issued issued;
+        private final State state;
+        private final long revision;
+        private final Map<Byte, Stored> keys;
+        private final Set<Byte> read = new HashSet<>();
+        private boolean sawOverdue;
+
+        Serial(Issued issued, State state, long revision) {
+            this.issued = issued;
+            this.state = state;
+            this.revision = revision;
+            this.keys = new TreeMap<>(state.keys);
+        }
+
+        String run() {
+            String answer = apply(issued.command);
+            return sawOverdue ? "an answer that has seen an overdue key" : answer;
+        }
+
+        private String apply(Command command) {
+            for (int i = 0; i < command.conditions().size(); i++) {
+                Condition condition = command.conditions().get(i);
+                Stored key = live(condition.key());
+                boolean holds = switch (condition) {
+                    case Condition.Exists _ -> key != null;
+                    case Condition.Absent _ -> key == null;
+                    case Condition.RevisionIs is -> key != null && key.revision == is.revision();
+                    case Condition.ValueIs is -> key != null && key.value.equals(text(is.value()));
+                };
+                if (!holds) {
+                    return i + " at " + revision(condition.key());
                 }
             }
-        }
-        checkComputed(issued, name);
-    }
-
-    private void put(byte[] key, byte[] value, long deadline, long revision, String name) {
-        checkWritten(key, revision, name);
-        state.put(key, new Entry(key, value, revision));
-        deadlines.put(key, deadline);
-    }
-
-    private void checkComputed(Issued issued, String name) {
-        long revision = issued.answer.committed;
-        List<Long> counters = new ArrayList<>();
-        for (ComputedChange change : issued.command.computed()) {
-            switch (change) {
-                case ComputedChange.Increment increment -> {
-                    long sum = requireNonNull(number(state.get(change.key()))).longValueExact() + increment.by();
-                    counters.add(sum);
-                    long deadline = state.containsKey(change.key()) ? deadlines.getOrDefault(change.key(), 0L) : 0;
-                    put(change.key(), Long.toString(sum).getBytes(ISO_8859_1), deadline, revision, name);
-                }
-                case ComputedChange.ExpiringPut put ->
-                    put(put.key(), put.value(), issued.micros + put.lifetimeMicros(), revision, name);
-                case ComputedChange.Expire _ -> {}
-                case ComputedChange.Involved _ -> throw new AssertionError("no transaction was submitted");
-            }
-        }
-        if (issued.command.computed().stream().noneMatch(ComputedChange.Expire.class::isInstance)) {
-            assertThat(issued.answer.counters)
-                    .as(name)
-                    .containsExactly(counters.stream().mapToLong(each -> each).toArray());
-        }
-        for (FakeLog.Ended end : issued.ended) {
-            assertThat(state).as(name).containsKey(end.key());
-            assertThat(deadlines.get(end.key())).as(name).isEqualTo(end.deadlineMicros());
-            assertThat(end.deadlineMicros()).as(name).isPositive().isLessThanOrEqualTo(issued.micros);
-            checkWritten(end.key(), revision, name);
-            state.remove(end.key());
-        }
-    }
-
-    private void checkUncountable(Issued issued, String name) {
-        for (ComputedChange change : issued.command.computed()) {
-            if (change instanceof ComputedChange.Increment increment) {
-                BigInteger number = number(state.get(change.key()));
-                if (number == null
-                        || number.add(BigInteger.valueOf(increment.by())).bitLength() > 63) {
-                    return;
+            for (Mutation mutation : command.changes().mutations()) {
+                switch (mutation) {
+                    case Mutation.OfValue put -> put(put.key(), put.value(), 0);
+                    case Mutation.Delete delete -> keys.remove(delete.key()[0]);
+                    case Mutation.DeleteRange delete ->
+                        keys.keySet().removeIf(key -> delete.range().contains(new byte[] {key}));
                 }
             }
+            List<Result> results = new ArrayList<>();
+            for (Operation operation : command.operations()) {
+                Result result = operation.apply(this);
+                if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
+                    return result.failure().name();
+                }
+                results.add(result);
+            }
+            return describe(results);
         }
-        throw new AssertionError(name + ": all counters can be incremented");
+
+        private @Nullable Stored live(byte[] key) {
+            read.add(key[0]);
+            Stored stored = keys.get(key[0]);
+            if (stored == null || stored.deadline == 0 || stored.revision == revision) {
+                return stored;
+            }
+            sawOverdue |= stored.deadline > state.passedMicros && stored.deadline <= issued.micros;
+            return stored.deadline > state.passedMicros ? stored : null;
+        }
+
+        @Override
+        public @Nullable StoredValue get(byte[] key, int lengthMax) {
+            Stored stored = live(key);
+            if (stored == null) {
+                return null;
+            }
+            byte[] value = stored.value.getBytes(StandardCharsets.ISO_8859_1);
+            return new StoredValue(value.length > lengthMax ? new byte[0] : value, stored.deadline);
+        }
+
+        @Override
+        public long revision(byte[] key) {
+            Stored stored = live(key);
+            return stored == null ? 0 : stored.revision;
+        }
+
+        @Override
+        public void put(byte[] key, byte[] value, long deadlineMicros) {
+            keys.put(key[0], new Stored(text(value), revision, deadlineMicros));
+        }
+
+        @Override
+        public void delete(byte[] key) {
+            keys.remove(key[0]);
+        }
+
+        @Override
+        public void deleteAll() {
+            keys.clear();
+        }
+
+        @Override
+        public byte[] copy(byte[] value, int length) {
+            return Arrays.copyOf(value, length);
+        }
+
+        @Override
+        public Times times() {
+            return new Times(issued.micros, issued.micros);
+        }
+
+        @Override
+        public ValueLimits limits() {
+            return ValueLimits.of(StoreOptions.defaults());
+        }
     }
 
-    private static @Nullable BigInteger number(@Nullable Entry entry) {
-        String text = entry == null ? "0" : new String(entry.value(), ISO_8859_1);
-        return text.matches("0|-?[1-9][0-9]*") ? new BigInteger(text) : null;
-    }
-
-    private void checkWritten(byte[] key, long revision, String name) {
-        assertThat(lastWrite.getOrDefault(key, 0L))
-                .as(name + ": overtook an earlier write to its key")
-                .isLessThanOrEqualTo(revision);
-        lastWrite.put(key, revision);
-    }
-
-    private static boolean holds(Condition condition, @Nullable Entry current) {
-        return switch (condition) {
-            case Condition.OnRevision onRevision -> onRevision.holds(revision(current));
-            case Condition.ValueIs valueIs -> valueIs.holds(current);
-            case Condition.Added _ -> throw new AssertionError("the sequencer adds this condition itself");
-        };
-    }
-
-    private static long revision(@Nullable Entry entry) {
-        return entry == null ? 0 : entry.revision();
+    static String text(byte[] bytes) {
+        return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 }

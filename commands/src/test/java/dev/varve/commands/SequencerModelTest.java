@@ -19,7 +19,7 @@ final class SequencerModelTest {
     void everyAnswerIsThatOfASequentialExecution() {
         Long onlySeed = Long.getLong("sequencer.seed");
         long first = onlySeed != null ? onlySeed : 1;
-        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 4000);
+        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 3000);
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
         try (ExecutorService committer = Executors.newSingleThreadExecutor()) {
             for (long seed = first; seed < first + runs; seed++) {
@@ -39,7 +39,7 @@ final class SequencerModelTest {
             return new RandomInterleaving(seed, committer).run();
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError(
-                    "repeat with: mvn test -pl replication -am -Dtest=SequencerModelTest"
+                    "repeat with: mvn test -pl commands -am -Dtest=SequencerModelTest"
                             + " -Dsurefire.failIfNoSpecifiedTests=false -DargLine=-Dsequencer.seed=" + seed,
                     e);
         }

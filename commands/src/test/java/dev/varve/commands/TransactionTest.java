@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.storage.Durability;
 import java.util.List;
 import java.util.Objects;
@@ -29,7 +27,7 @@ class TransactionTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
     }
 
     private Answer submit(Command command) {
@@ -38,29 +36,16 @@ class TransactionTest {
         return answer;
     }
 
-    private static Transaction of(Operation... operations) {
-        return new Transaction(List.of(operations));
-    }
-
-    private static List<Long> numbers(Transaction transaction) {
-        return Objects.requireNonNull(transaction.results()).stream()
-                .map(Result::number)
-                .toList();
-    }
-
     @Test
     void aTransactionSeesWritesThatAreNotCommittedYet() {
-        submit(Command.put(A, "41".getBytes(UTF_8)));
-        Transaction first = of(new Operation.Add(A, 1), new Operation.Copy(A, B, false, true));
-        Transaction second = of(new Operation.Append(B, ONE), new Operation.Delete(A, null));
-        submit(Command.transact(List.of(), first));
-        submit(Command.transact(List.of(), second));
-
+        submit(Commands.put(A, "41".getBytes(UTF_8)));
+        Answer first = submit(Commands.transact(new Operation.Add(A, 1), new Operation.Copy(A, B, false, true)));
+        Answer second = submit(Commands.transact(new Operation.Append(B, ONE), new Operation.Delete(A, null)));
         assertThat(log.pending()).isEqualTo(3);
         log.commitAll();
 
-        assertThat(numbers(first)).containsExactly(42L, 1L);
-        assertThat(numbers(second)).containsExactly(3L, 1L);
+        assertThat(first.counters).containsExactly(42L, 1L);
+        assertThat(second.counters).containsExactly(3L, 1L);
         assertThat(log.applied(A)).isNull();
         assertThat(Objects.requireNonNull(log.applied(B)).value())
                 .asString(UTF_8)
@@ -70,9 +55,9 @@ class TransactionTest {
     /** Otherwise it would reveal a write that may still fail. */
     @Test
     void oneThatChangesNothingIsAnsweredAfterTheWriteThatItHasSeen() {
-        submit(Command.put(A, ONE));
-        Transaction unmet = of(new Operation.Set(A, ONE, Expiry.NEVER, Operation.Set.Only.ABSENT, null, true));
-        Answer answer = submit(Command.transact(List.of(), unmet));
+        submit(Commands.put(A, ONE));
+        Answer answer = submit(
+                Commands.transact(new Operation.Set(A, ONE, Expiry.NEVER, Operation.Set.Only.ABSENT, null, true)));
 
         assertThat(answer.given).isFalse();
         assertThat(log.pending()).isEqualTo(1);
@@ -82,31 +67,30 @@ class TransactionTest {
         assertThat(answer.committed)
                 .as("no revision, since nothing was written")
                 .isZero();
-        assertThat(numbers(unmet)).containsExactly(0L);
+        assertThat(answer.counters).containsExactly(0L);
     }
 
     @Test
     void coldKeysAreReadFirst() {
         log.preload(A, "5".getBytes(UTF_8));
         log.setCold(A, true);
-        Transaction transaction = of(new Operation.Add(A, 1));
-        submit(Command.transact(List.of(), transaction));
+        Answer transaction = submit(Commands.transact(new Operation.Add(A, 1)));
         assertThat(log.pending()).isZero();
         coldReads.runAll();
         log.commitAll();
-        assertThat(numbers(transaction)).containsExactly(6L);
+        assertThat(transaction.counters).containsExactly(6L);
     }
 
     @Test
     void aChangedKeyStopsATransactionThatWatchesIt() {
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.commitAll();
         long revision = Objects.requireNonNull(log.applied(A)).revision();
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.commitAll();
 
-        Answer answer =
-                submit(Command.transact(List.of(new Condition.RevisionIs(A, revision)), of(new Operation.Set(B, ONE))));
+        Answer answer = submit(
+                Commands.transact(List.of(new Condition.RevisionIs(A, revision)), List.of(new Operation.Set(B, ONE))));
 
         assertThat(answer.failedCondition).isZero();
         assertThat(log.applied(B)).isNull();

@@ -24,7 +24,7 @@ class UserBarrierTest {
     }
 
     private Answer put(byte[] key, String user) {
-        return submit(Command.put(key, KEY).by(new Sender(user, log.usersRevision, 0)));
+        return submit(Commands.put(key, KEY).by(new Sender(user, log.usersRevision, 0)));
     }
 
     private Answer forbid(String user) {
@@ -45,7 +45,7 @@ class UserBarrierTest {
         assertThat(change.committed).isEqualTo(2);
         assertThat(removed.failure).extracting(StoreException::kind).isEqualTo(StoreException.Kind.NOT_ALLOWED);
         assertThat(other.committed).isEqualTo(3);
-        assertThat(submit(Command.put(OTHER, KEY).by(new Sender("app", 1, 0))).failure)
+        assertThat(submit(Commands.put(OTHER, KEY).by(new Sender("app", 1, 0))).failure)
                 .as("allowed by a node that lags behind")
                 .isNotNull();
     }
@@ -54,7 +54,7 @@ class UserBarrierTest {
     void aCommandThatHasWaitedForTheDiskIsCheckedAgain() {
         log.preload(KEY, KEY);
         log.setCold(KEY, true);
-        Answer delete = submit(Command.deleteExisting(KEY).by(new Sender("app", 0, 0)));
+        Answer delete = submit(Commands.deleteExisting(KEY).by(new Sender("app", 0, 0)));
         forbid("app");
         coldReads.runAll();
         assertThat(delete.given).isFalse();

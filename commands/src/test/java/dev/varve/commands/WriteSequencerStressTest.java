@@ -3,6 +3,8 @@ package dev.varve.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.SequencerModel.Issued;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
@@ -10,13 +12,14 @@ import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Optional;
-import java.util.OptionalLong;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CountDownLatch;
@@ -39,6 +42,7 @@ final class WriteSequencerStressTest {
     private static final int COMMANDS = 20_000;
     private static final int KEYS = 8;
     private static final int IN_FLIGHT = 40;
+    private static final ValueLimits LIMITS = ValueLimits.of(StoreOptions.defaults());
     private final StoreException full = new StoreException(StoreException.Kind.DISK_FULL, "no space");
 
     /** Commits the gathered writes as a group, on its own thread. Sometimes it fails a group and all later ones. */
@@ -46,6 +50,8 @@ final class WriteSequencerStressTest {
         private record Accepted(WriteBatch batch, WriteCallback callback) {}
 
         private final ConcurrentSkipListMap<byte[], Entry> state = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+        private final List<SequencerModel.State> states =
+                new ArrayList<>(List.of(new SequencerModel.State(Map.of(), 0, "")));
         private final ReentrantLock lock = new ReentrantLock();
         private List<Accepted> accepted = new ArrayList<>();
         private boolean failing;
@@ -61,13 +67,8 @@ final class WriteSequencerStressTest {
         }
 
         @Override
-        public Lookup lookupNote(byte[] key) {
+        public Lookup lookupNote(byte[] key, boolean resident) {
             return Lookup.ABSENT;
-        }
-
-        @Override
-        public @Nullable Entry note(byte[] key) {
-            return null;
         }
 
         @Override
@@ -139,28 +140,27 @@ final class WriteSequencerStressTest {
                     case Mutation.DeleteRange delete -> state.keySet().removeIf(delete.range()::contains);
                 }
             }
+            Map<Byte, SequencerModel.Stored> keys =
+                    new HashMap<>(states.getLast().keys());
+            keys.keySet().removeIf(key -> !state.containsKey(new byte[] {key}));
+            state.values().stream()
+                    .filter(entry -> entry.revision() == next)
+                    .forEach(entry -> keys.put(
+                            entry.key()[0], new SequencerModel.Stored(SequencerModel.text(entry.value()), next, 0)));
+            states.add(new SequencerModel.State(Map.copyOf(keys), 0, ""));
             revision = next;
             write.callback.completed(next, null);
         }
 
         @Override
-        public OptionalLong lookupRevision(byte[] key) {
-            return key[0] % 2 == 0 ? OptionalLong.empty() : OptionalLong.of(revision(key));
+        public long revision() {
+            return revision;
         }
 
         @Override
-        public long revision(byte[] key) {
+        public Lookup lookup(byte[] key, boolean resident) {
             Entry entry = state.get(key);
-            return entry == null ? 0 : entry.revision();
-        }
-
-        @Override
-        public Lookup lookup(byte[] key) {
-            if (key[0] % 2 == 0) {
-                return Lookup.COLD;
-            }
-            Entry entry = state.get(key);
-            return entry == null ? Lookup.ABSENT : Lookup.found(entry);
+            return resident && key[0] % 2 == 0 ? Lookup.COLD : entry == null ? Lookup.ABSENT : Lookup.found(entry);
         }
 
         @Override
@@ -170,19 +170,39 @@ final class WriteSequencerStressTest {
         }
 
         @Override
-        public Lookup find(byte[] key) {
+        public @Nullable KeyVersion version(byte[] key, boolean resident) {
             Entry entry = state.get(key);
-            return entry == null ? Lookup.ABSENT : Lookup.found(entry);
+            return resident && key[0] % 2 == 0 ? null : new KeyVersion(entry == null ? 0 : entry.revision(), 0);
         }
 
         @Override
-        public Optional<KeyVersion> lookupVersion(byte[] key) {
-            return key[0] % 2 == 0 ? Optional.empty() : Optional.of(version(key));
+        public long wallMicros() {
+            return 0;
         }
 
         @Override
-        public KeyVersion version(byte[] key) {
-            return new KeyVersion(revision(key), 0);
+        public boolean hidesOverdue() {
+            return true;
+        }
+
+        @Override
+        public ValueLimits limits() {
+            return LIMITS;
+        }
+
+        @Override
+        public long usersRevision() {
+            return 0;
+        }
+
+        @Override
+        public @Nullable StoreException refusal(Command command) {
+            return null;
+        }
+
+        @Override
+        public @Nullable StoreException refusal(Sender sender, Right.Kind right, byte[] key) {
+            return null;
         }
 
         @Override
@@ -219,7 +239,7 @@ final class WriteSequencerStressTest {
                 ExecutorService coldReads = Executors.newFixedThreadPool(2);
                 ExecutorService clients = Executors.newFixedThreadPool(THREADS)) {
             WriteSequencer sequencer = new WriteSequencer(
-                    log, log, coldReads, new SequencerLimits(THREADS * IN_FLIGHT, Long.MAX_VALUE, 1));
+                    log, log, coldReads, new SequencerLimits(THREADS * IN_FLIGHT, Long.MAX_VALUE, 1, 1000));
             for (int thread = 0; thread < THREADS; thread++) {
                 List<Issued> history = new ArrayList<>();
                 histories.add(history);
@@ -230,12 +250,10 @@ final class WriteSequencerStressTest {
                     .as("%s commands have no answer: %s", answers.getCount(), sequencer.stats())
                     .isTrue();
             SequencerStats stats = sequencer.stats();
-            assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+            assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
             assertThat(stats.coldReads()).isPositive();
         }
-        for (List<Issued> history : histories) {
-            new SequencerModel().check(history);
-        }
+        new SequencerModel(log.states, List.of()).check(histories);
         assertThat(histories.stream().flatMap(List::stream).filter(i -> i.answer.committed > 0))
                 .as("commits")
                 .hasSizeGreaterThan(COMMANDS / 10);
@@ -247,7 +265,7 @@ final class WriteSequencerStressTest {
         Semaphore inFlight = new Semaphore(IN_FLIGHT);
         for (int i = 0; i < COMMANDS; i++) {
             inFlight.acquireUninterruptibly();
-            Issued issued = new Issued(command(random, client), 0);
+            Issued issued = new Issued(command(random, client), log);
             issued.answer.then = () -> {
                 issued.visibleAtAnswer = log.revision;
                 inFlight.release();
@@ -259,19 +277,19 @@ final class WriteSequencerStressTest {
     }
 
     private static Command command(Random random, int client) {
-        byte[] key = {(byte) random.nextInt(KEYS), (byte) client};
-        byte[] other = {(byte) random.nextInt(KEYS), (byte) client};
+        byte[] key = {(byte) (client * KEYS + random.nextInt(KEYS))};
+        byte[] other = {(byte) (client * KEYS + random.nextInt(KEYS))};
         byte[] value = {'1'};
         return switch (random.nextInt(9)) {
-            case 7, 8 -> Command.increment(key, 1 + random.nextInt(5));
-            case 0 -> Command.put(key, value);
-            case 1 -> Command.put(new byte[] {1, (byte) 0xff}, value);
-            case 2 -> Command.delete(key);
-            case 3 -> Command.putIfAbsent(key, value);
-            case 4 -> Command.deleteExisting(key);
-            case 5 -> Command.putIfRevision(key, value, 1 + random.nextInt(1000));
+            case 7, 8 -> Commands.increment(key, 1 + random.nextInt(5));
+            case 0 -> Commands.put(key, value);
+            case 1 -> Commands.put(new byte[] {127}, value);
+            case 2 -> Commands.delete(key);
+            case 3 -> Commands.putIfAbsent(key, value);
+            case 4 -> Commands.deleteExisting(key);
+            case 5 -> Commands.putIfRevision(key, value, 1 + random.nextInt(1000));
             default ->
-                Command.writeIf(
+                Commands.writeIf(
                         List.of(new Condition.Exists(key), new Condition.Absent(other)),
                         new WriteBatch().put(other, value).delete(key));
         };

@@ -35,13 +35,13 @@ final class WriteSequencerTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
     }
 
     @Test
     void aPlainPutIsProposedWithoutARead() {
         log.setCold(A, true);
-        Answer put = submit(Command.put(A, ONE));
+        Answer put = submit(Commands.put(A, ONE));
         assertThat(log.pending()).isEqualTo(1);
         assertThat(put.given).isFalse();
         log.commitAll();
@@ -52,9 +52,11 @@ final class WriteSequencerTest {
     @Test
     void aKeyThatBecomesWarmBetweenTwoLookUpsIsDecidedWithoutARead() {
         log.setColdOnce(A);
-        Answer delete = submit(Command.deleteExisting(A));
+        Answer delete = submit(Commands.deleteExisting(A));
+        coldReads.runAll();
+        assertThat(sequencer.stats().coldReads()).isZero();
         assertThat(delete.failedCondition).isZero();
-        Answer behind = submit(Command.put(A, ONE));
+        Answer behind = submit(Commands.put(A, ONE));
         log.commitAll();
         assertThat(behind.committed).isEqualTo(1);
     }
@@ -62,27 +64,27 @@ final class WriteSequencerTest {
     @Test
     void aConditionIsDecidedByTheAppliedState() {
         long revision = log.preload(A, ONE);
-        Answer delete = submit(Command.deleteExisting(B));
+        Answer delete = submit(Commands.deleteExisting(B));
         assertThat(delete.failedCondition).isZero();
         assertThat(delete.currentRevision).isZero();
-        Answer create = submit(Command.putIfAbsent(A, TWO));
+        Answer create = submit(Commands.putIfAbsent(A, TWO));
         assertThat(create.currentRevision).isEqualTo(revision);
-        Answer stale = submit(Command.putIfRevision(A, TWO, revision + 1));
+        Answer stale = submit(Commands.putIfRevision(A, TWO, revision + 1));
         assertThat(stale.currentRevision).isEqualTo(revision);
         assertThat(log.pending()).isZero();
-        Answer replace = submit(Command.putIfRevision(A, TWO, revision));
+        Answer replace = submit(Commands.putIfRevision(A, TWO, revision));
         log.commitAll();
         assertThat(replace.committed).isEqualTo(revision + 1);
     }
 
     @Test
     void aConditionIsDecidedByAPendingWrite() {
-        submit(Command.put(A, ONE));
-        Answer delete = submit(Command.deleteExisting(A));
+        submit(Commands.put(A, ONE));
+        Answer delete = submit(Commands.deleteExisting(A));
         assertThat(log.pending())
                 .as("both are proposed before either is committed")
                 .isEqualTo(2);
-        Answer create = submit(Command.putIfAbsent(A, TWO));
+        Answer create = submit(Commands.putIfAbsent(A, TWO));
         assertThat(log.pending()).isEqualTo(3);
         log.commitAll();
         assertThat(List.of(delete.committed, create.committed)).containsExactly(2L, 3L);
@@ -93,10 +95,10 @@ final class WriteSequencerTest {
     void aConditionIsDecidedByAPendingRemovalOfItsRange() {
         log.preload(A, ONE);
         log.setCold(A, true);
-        submit(Command.write(new WriteBatch().deleteRange(KeyRange.closed(A, B))));
-        Answer delete = submit(Command.deleteExisting(A));
-        Answer create = submit(Command.putIfAbsent(A, TWO));
-        Answer again = submit(Command.putIfAbsent(A, ONE));
+        submit(Commands.write(new WriteBatch().deleteRange(KeyRange.closed(A, B))));
+        Answer delete = submit(Commands.deleteExisting(A));
+        Answer create = submit(Commands.putIfAbsent(A, TWO));
+        Answer again = submit(Commands.putIfAbsent(A, ONE));
         assertThat(delete.given).as("it rests on what is not committed").isFalse();
         log.commitAll();
         assertThat(delete.currentRevision).isZero();
@@ -107,15 +109,15 @@ final class WriteSequencerTest {
 
     @Test
     void ofAPendingBatchTheLastChangeOfAKeyCountsWhetherItIsOfItsRangeOrItself() {
-        submit(Command.write(new WriteBatch()
+        submit(Commands.write(new WriteBatch()
                 .put(A, ONE)
                 .put(C, ONE)
                 .deleteRange(KeyRange.closed(A, B))
                 .put(B, ONE)));
         List<Answer> answers = List.of(
-                submit(Command.deleteExisting(A)),
-                submit(Command.deleteExisting(B)),
-                submit(Command.deleteExisting(C)));
+                submit(Commands.deleteExisting(A)),
+                submit(Commands.deleteExisting(B)),
+                submit(Commands.deleteExisting(C)));
         log.commitAll();
         assertThat(answers.get(0).currentRevision).isZero();
         assertThat(answers.get(0).failedCondition).isZero();
@@ -126,12 +128,12 @@ final class WriteSequencerTest {
     void theRemovalOfARangeWaitsBehindCommandsOnItsKeysAndThoseBehindIt() {
         log.preload(B, ONE);
         log.setCold(B, true);
-        Answer first = submit(Command.putIfPresent(B, TWO));
-        Answer removal = submit(Command.write(new WriteBatch().deleteRange(KeyRange.closed(A, C))));
-        Answer behind = submit(Command.putIfAbsent(A, ONE));
-        Answer narrower = submit(Command.write(new WriteBatch().deleteRange(KeyRange.closed(C, C))));
+        Answer first = submit(Commands.putIfPresent(B, TWO));
+        Answer removal = submit(Commands.write(new WriteBatch().deleteRange(KeyRange.closed(A, C))));
+        Answer behind = submit(Commands.putIfAbsent(A, ONE));
+        Answer narrower = submit(Commands.write(new WriteBatch().deleteRange(KeyRange.closed(C, C))));
         assertThat(log.pending()).as("all wait for the read").isZero();
-        Answer beyond = submit(Command.put(new byte[] {'d'}, ONE));
+        Answer beyond = submit(Commands.put(new byte[] {'d'}, ONE));
         assertThat(log.pending()).isEqualTo(1);
         coldReads.runAll();
         log.commitAll();
@@ -145,9 +147,9 @@ final class WriteSequencerTest {
     @Test
     void aRemovalThatWaitsFailsWhenTheEpochEnds() {
         log.setCold(B, true);
-        submit(Command.putIfPresent(B, TWO));
-        Answer removal = submit(Command.write(new WriteBatch().deleteRange(KeyRange.all())));
-        Answer behind = submit(Command.put(A, ONE));
+        submit(Commands.putIfPresent(B, TWO));
+        Answer removal = submit(Commands.write(new WriteBatch().deleteRange(KeyRange.all())));
+        Answer behind = submit(Commands.put(A, ONE));
         sequencer.suspend(full);
         assertThat(List.of(removal.failure, behind.failure)).containsOnly(full);
         coldReads.runAll();
@@ -157,8 +159,8 @@ final class WriteSequencerTest {
 
     @Test
     void aNegativeAnswerThatRestsOnAPendingPutWaitsForItsCommit() {
-        submit(Command.put(A, ONE));
-        Answer create = submit(Command.putIfAbsent(A, TWO));
+        submit(Commands.put(A, ONE));
+        Answer create = submit(Commands.putIfAbsent(A, TWO));
         log.apply();
         assertThat(create.given).isFalse();
         log.report();
@@ -168,9 +170,9 @@ final class WriteSequencerTest {
     @Test
     void notFoundThatRestsOnAPendingDeleteWaitsForItsCommit() {
         log.preload(A, ONE);
-        submit(Command.delete(A));
-        Answer delete = submit(Command.deleteExisting(A));
-        Answer revision = submit(Command.deleteIfRevision(A, 1));
+        submit(Commands.delete(A));
+        Answer delete = submit(Commands.deleteExisting(A));
+        Answer revision = submit(Commands.deleteIfRevision(A, 1));
         assertThat(List.of(delete.given, revision.given)).containsOnly(false);
         log.commitAll();
         assertThat(List.of(delete.currentRevision, revision.currentRevision)).containsOnly(0L);
@@ -179,10 +181,10 @@ final class WriteSequencerTest {
     @Test
     void aNegativeAnswerWaitsForEveryPendingWriteThatItRestsOn() {
         log.preload(B, ONE);
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         Condition absentB = new Condition.Absent(B);
         Answer answer =
-                submit(Command.writeIf(List.of(new Condition.Exists(A), absentB), new WriteBatch().put(C, ONE)));
+                submit(Commands.writeIf(List.of(new Condition.Exists(A), absentB), new WriteBatch().put(C, ONE)));
         assertThat(answer.given)
                 .as("that the first condition held is not certain yet")
                 .isFalse();
@@ -193,13 +195,13 @@ final class WriteSequencerTest {
 
     @Test
     void aRevisionOrValueOfAPendingPutIsAwaited() {
-        submit(Command.put(A, ONE));
-        Answer byRevision = submit(Command.putIfRevision(A, TWO, 1));
+        submit(Commands.put(A, ONE));
+        Answer byRevision = submit(Commands.putIfRevision(A, TWO, 1));
         assertThat(log.pending()).isEqualTo(1);
         log.commitAll();
         assertThat(byRevision.committed).isEqualTo(2);
-        submit(Command.put(A, ONE));
-        Answer byValue = submit(Command.writeIf(List.of(new Condition.ValueIs(A, TWO)), new WriteBatch().delete(A)));
+        submit(Commands.put(A, ONE));
+        Answer byValue = submit(Commands.writeIf(List.of(new Condition.ValueIs(A, TWO)), new WriteBatch().delete(A)));
         log.commitAll();
         assertThat(byValue.currentRevision).isEqualTo(3);
     }
@@ -207,9 +209,9 @@ final class WriteSequencerTest {
     @Test
     void aCommandThatWaitsHoldsUpItsKeysAndNoOthers() {
         log.setCold(A, true);
-        Answer waiting = submit(Command.putIfAbsent(A, ONE));
-        Answer behind = submit(Command.put(A, TWO));
-        Answer other = submit(Command.put(B, ONE));
+        Answer waiting = submit(Commands.putIfAbsent(A, ONE));
+        Answer behind = submit(Commands.put(A, TWO));
+        Answer other = submit(Commands.put(B, ONE));
         log.commitAll();
         assertThat(other.committed).isEqualTo(1);
         assertThat(List.of(waiting.given, behind.given)).containsOnly(false);
@@ -224,12 +226,11 @@ final class WriteSequencerTest {
     void commandsOverTheSameKeysInOppositeOrderDoNotBlockEachOther() {
         log.setCold(A, true);
         log.setCold(B, true);
-        Answer ab = submit(Command.writeIf(
+        Answer ab = submit(Commands.writeIf(
                 List.of(new Condition.Absent(A), new Condition.Absent(B)), new WriteBatch().put(B, ONE)));
-        Answer ba = submit(Command.writeIf(
+        Answer ba = submit(Commands.writeIf(
                 List.of(new Condition.Exists(B), new Condition.Absent(A)), new WriteBatch().put(A, ONE)));
-        coldReads.run(1);
-        coldReads.run(0);
+        coldReads.runAll();
         log.commitAll();
         coldReads.runAll();
         log.commitAll();
@@ -238,14 +239,14 @@ final class WriteSequencerTest {
 
     @Test
     void aFailedWriteFailsTheAnswersThatRestOnIt() {
-        submit(Command.put(A, ONE));
-        Answer negative = submit(Command.putIfAbsent(A, TWO));
-        Answer positive = submit(Command.deleteExisting(A));
+        submit(Commands.put(A, ONE));
+        Answer negative = submit(Commands.putIfAbsent(A, TWO));
+        Answer positive = submit(Commands.deleteExisting(A));
         log.fail(full, false);
         log.reportFailures();
         assertThat(negative.failure).isSameAs(full);
         assertThat(positive.failure).isSameAs(full);
-        Answer later = submit(Command.deleteExisting(A));
+        Answer later = submit(Commands.deleteExisting(A));
         assertThat(later.currentRevision).as("the failed put is forgotten").isZero();
     }
 
@@ -253,7 +254,7 @@ final class WriteSequencerTest {
     @Test
     void theCallbackOfAFailureWaitsForADecisionInProgress() throws InterruptedException {
         log.preload(B, ONE);
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.fail(full, false);
         Thread committer = new Thread(log::reportFailure);
         log.underLock = () -> {
@@ -263,8 +264,8 @@ final class WriteSequencerTest {
                 Thread.onSpinWait();
             }
         };
-        Answer restsOnFailure = submit(
-                Command.writeIf(List.of(new Condition.Exists(A), new Condition.Exists(B)), new WriteBatch().delete(B)));
+        Answer restsOnFailure = submit(Commands.writeIf(
+                List.of(new Condition.Exists(A), new Condition.Exists(B)), new WriteBatch().delete(B)));
         committer.join();
         log.commitAll();
         assertThat(restsOnFailure.failure).isSameAs(full);
@@ -274,8 +275,8 @@ final class WriteSequencerTest {
     @Test
     void whoOnlyWaitedForAFailedWriteIsDecidedWithoutIt() {
         long revision = log.preload(A, ONE);
-        submit(Command.put(A, TWO));
-        Answer byRevision = submit(Command.putIfRevision(A, TWO, revision + 1));
+        submit(Commands.put(A, TWO));
+        Answer byRevision = submit(Commands.putIfRevision(A, TWO, revision + 1));
         log.fail(full, false);
         log.reportFailure();
         assertThat(byRevision.currentRevision).isEqualTo(revision);
@@ -283,11 +284,11 @@ final class WriteSequencerTest {
 
     @Test
     void aRefusedWriteLeavesThePendingOneBeforeItInTheOverlay() {
-        submit(Command.put(A, ONE));
+        submit(Commands.put(A, ONE));
         log.refuseNext = full;
-        Answer refused = submit(Command.delete(A));
+        Answer refused = submit(Commands.delete(A));
         assertThat(refused.failure).isSameAs(full);
-        Answer create = submit(Command.putIfAbsent(A, TWO));
+        Answer create = submit(Commands.putIfAbsent(A, TWO));
         assertThat(create.given).isFalse();
         log.commitAll();
         assertThat(create.currentRevision).isEqualTo(1);
@@ -298,8 +299,8 @@ final class WriteSequencerTest {
         log.setCold(A, true);
         StoreException damage = new StoreException(StoreException.Kind.CORRUPTION, "bad block");
         log.readFailure = damage;
-        Answer waiting = submit(Command.putIfAbsent(A, ONE));
-        Answer behind = submit(Command.put(A, TWO));
+        Answer waiting = submit(Commands.putIfAbsent(A, ONE));
+        Answer behind = submit(Commands.put(A, TWO));
         coldReads.runAll();
         log.commitAll();
         assertThat(waiting.failure).isSameAs(damage);
@@ -310,27 +311,27 @@ final class WriteSequencerTest {
     void aRejectedReadFailsItsCommandAsOverloaded() {
         log.setCold(A, true);
         coldReads.rejects = true;
-        assertThat(submit(Command.putIfAbsent(A, ONE)).failure)
+        assertThat(submit(Commands.putIfAbsent(A, ONE)).failure)
                 .extracting(StoreException::kind)
                 .isEqualTo(StoreException.Kind.OVERLOADED);
     }
 
     @Test
     void beyondEitherLimitCommandsAreRefused() {
-        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(2, 10, 3));
-        Answer large = submit(Command.put(A, new byte[20]));
-        assertThat(submit(Command.put(B, ONE)).failure)
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(2, 10, 3, 1000));
+        Answer large = submit(Commands.put(A, new byte[20]));
+        assertThat(submit(Commands.put(B, ONE)).failure)
                 .hasMessageContaining("1 writes with 21 bytes")
                 .hasMessageContaining("limits are 2 writes and 10 bytes");
         log.commitAll();
         assertThat(large.committed).as("a single command is never too large").isEqualTo(1);
-        submit(Command.put(A, ONE));
-        submit(Command.put(A, ONE));
-        assertThat(submit(Command.put(A, ONE)).failure)
+        submit(Commands.put(A, ONE));
+        submit(Commands.put(A, ONE));
+        assertThat(submit(Commands.put(A, ONE)).failure)
                 .extracting(StoreException::kind)
                 .isEqualTo(StoreException.Kind.OVERLOADED);
         log.commitAll();
-        Answer again = submit(Command.put(A, ONE));
+        Answer again = submit(Commands.put(A, ONE));
         log.commitAll();
         assertThat(again.committed).isEqualTo(4);
     }
@@ -341,7 +342,7 @@ final class WriteSequencerTest {
             CompletableFuture<SequencerStats> needsTheLock = CompletableFuture.supplyAsync(sequencer::stats);
             assertThat(needsTheLock).succeedsWithin(Duration.ofSeconds(30));
         };
-        Answer put = submit(Command.put(A, ONE));
+        Answer put = submit(Commands.put(A, ONE));
         log.commitAll();
         assertThat(put.committed).isEqualTo(1);
     }
@@ -349,8 +350,8 @@ final class WriteSequencerTest {
     @Test
     void aWriteThatIsNeverTakenFailsAtOnceWhateverItsConditionsSay() {
         log.neverTaken = new StoreException(StoreException.Kind.TOO_LARGE, "too large");
-        assertThat(submit(Command.put(A, ONE)).failure).isSameAs(log.neverTaken);
-        assertThat(submit(Command.deleteExisting(A)).failure).isSameAs(log.neverTaken);
+        assertThat(submit(Commands.put(A, ONE)).failure).isSameAs(log.neverTaken);
+        assertThat(submit(Commands.deleteExisting(A)).failure).isSameAs(log.neverTaken);
     }
 
     @Test
@@ -367,7 +368,7 @@ final class WriteSequencerTest {
             };
         };
         sequencer = new WriteSequencer(log, before, coldReads, SequencerLimits.defaults());
-        Answer put = submit(Command.put(A, ONE));
+        Answer put = submit(Commands.put(A, ONE));
         log.commitAll();
         assertThat(put.committed).isEqualTo(1);
     }
@@ -377,16 +378,17 @@ final class WriteSequencerTest {
         long revision = log.preload(A, ONE);
         for (boolean cold : new boolean[] {false, true}) {
             log.setCold(A, cold);
-            Answer create = submit(Command.putIfAbsent(A, TWO));
-            Answer stale = submit(Command.putIfRevision(A, TWO, revision + 1));
-            Answer there = submit(Command.writeIf(
+            Answer create = submit(Commands.putIfAbsent(A, TWO));
+            Answer stale = submit(Commands.putIfRevision(A, TWO, revision + 1));
+            Answer there = submit(Commands.writeIf(
                     List.of(new Condition.Exists(A), new Condition.Absent(A)), new WriteBatch().delete(A)));
             coldReads.runAll();
             assertThat(List.of(create.currentRevision, stale.currentRevision, there.currentRevision))
                     .containsOnly(revision);
         }
         assertThat(log.valueReads).isZero();
-        submit(Command.writeIf(List.of(new Condition.ValueIs(A, TWO)), new WriteBatch().delete(A)));
+        submit(Commands.writeIf(List.of(new Condition.ValueIs(A, TWO)), new WriteBatch().delete(A)));
+        coldReads.runAll();
         assertThat(log.valueReads).isPositive();
     }
 
@@ -394,13 +396,13 @@ final class WriteSequencerTest {
     void suspendingFailsWhatIsNotProposedAndNothingElse() {
         StoreException notLeading = new StoreException(StoreException.Kind.CLOSED, "not leading");
         log.setCold(B, true);
-        Answer proposed = submit(Command.put(A, ONE));
-        Answer follower = submit(Command.putIfAbsent(A, TWO));
-        Answer cold = submit(Command.deleteExisting(B));
-        Answer behind = submit(Command.put(B, ONE));
-        Answer awaiting = submit(Command.putIfRevision(A, TWO, 1));
+        Answer proposed = submit(Commands.put(A, ONE));
+        Answer follower = submit(Commands.putIfAbsent(A, TWO));
+        Answer cold = submit(Commands.deleteExisting(B));
+        Answer behind = submit(Commands.put(B, ONE));
+        Answer awaiting = submit(Commands.putIfRevision(A, TWO, 1));
         sequencer.suspend(notLeading);
-        Answer refused = submit(Command.put(C, ONE));
+        Answer refused = submit(Commands.put(C, ONE));
         assertThat(List.of(cold.failure, behind.failure, awaiting.failure, refused.failure))
                 .containsOnly(notLeading);
         log.commitAll();
@@ -408,7 +410,7 @@ final class WriteSequencerTest {
         assertThat(proposed.committed).isEqualTo(1);
         assertThat(follower.currentRevision).isEqualTo(1);
         sequencer.resume(log);
-        Answer delete = submit(Command.deleteExisting(A));
+        Answer delete = submit(Commands.deleteExisting(A));
         log.commitAll();
         assertThat(delete.committed).isEqualTo(2);
     }
@@ -422,8 +424,8 @@ final class WriteSequencerTest {
     void aCallbackMaySubmit() {
         Answer second = new Answer();
         Answer first = new Answer();
-        first.then = () -> sequencer.submit(Command.putIfRevision(A, TWO, 1), Durability.MAJORITY, second);
-        sequencer.submit(Command.put(A, ONE), Durability.MAJORITY, first);
+        first.then = () -> sequencer.submit(Commands.putIfRevision(A, TWO, 1), Durability.MAJORITY, second);
+        sequencer.submit(Commands.put(A, ONE), Durability.MAJORITY, first);
         log.commitAll();
         assertThat(second.committed).isEqualTo(2);
     }
@@ -434,8 +436,8 @@ final class WriteSequencerTest {
         put.then = () -> {
             throw new IllegalArgumentException("a bug in the caller");
         };
-        sequencer.submit(Command.put(A, ONE), Durability.MAJORITY, put);
-        Answer follower = submit(Command.putIfAbsent(A, ONE));
+        sequencer.submit(Commands.put(A, ONE), Durability.MAJORITY, put);
+        Answer follower = submit(Commands.putIfAbsent(A, ONE));
         log.commitAll();
         assertThat(follower.currentRevision).isEqualTo(1);
     }

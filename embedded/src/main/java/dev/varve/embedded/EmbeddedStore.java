@@ -1,10 +1,19 @@
 package dev.varve.embedded;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
 import dev.varve.commands.LocalSequencer;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
+import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
+import dev.varve.storage.Entry;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.KeyVersion;
+import dev.varve.storage.Lookup;
+import dev.varve.storage.Order;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -16,25 +25,29 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A store in this process with all commands of a server: besides the plain writes of {@link Store}, it has counters,
- * keys that end by themselves, and changes that depend on conditions.
+ * keys that expire, and changes that depend on conditions.
  *
  * <pre>{@code
  * try (EmbeddedStore store = EmbeddedStore.open(Path.of("data"), StoreOptions.defaults())) {
  *     store.put(key, value);                              // as in every Store
- *     store.put(session, user, Duration.ofMinutes(30));   // ends by itself
+ *     store.put(session, user, Duration.ofMinutes(30));   // expires
  *     long hits = store.increment(page, 1);
  *     boolean mine = store.update(new Update().ifAbsent(name).put(name, me)).applied();
  * }
  * }</pre>
  *
- * <p>Keys end while the store is open, and those whose time came while it was closed end when it is opened again. The
+ * <p>No read and no condition sees a key after its deadline, also if that passed while the store was closed. The
  * data are those of a server: {@code varve server} can open the directory when this program has closed it, and the
  * other way round.
  *
@@ -85,9 +98,9 @@ public final class EmbeddedStore extends Store {
     }
 
     /**
-     * Sets the value of a key that ends by itself, durably. Another put removes the deadline, or sets a new one.
+     * Sets the value of a key that expires, durably. Another put removes the deadline, or sets a new one.
      *
-     * @param timeToLive how long the key exists from now on, more than 0. It ends at most a second later
+     * @param timeToLive how long the key exists from now on, more than 0.
      * @return the revision of the write
      */
     public long put(byte[] key, byte[] value, Duration timeToLive) {
@@ -126,17 +139,7 @@ public final class EmbeddedStore extends Store {
             future.completeExceptionally(e);
             return future;
         }
-        submit(command, durability, new Outcome() {
-            @Override
-            void ended(UpdateResult result) {
-                answers.execute(() -> future.complete(result));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                answers.execute(() -> future.completeExceptionally(failure));
-            }
-        });
+        submit(command, durability, outcome -> answers.execute(() -> complete(future, command, outcome)));
         return future;
     }
 
@@ -147,29 +150,28 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {
-        submit(command(batch), durability, new Outcome() {
-            @Override
-            void ended(UpdateResult result) {
-                answers.execute(() -> callback.completed(result.revision(), null));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                answers.execute(() -> callback.completed(-1, failure));
-            }
-        });
+        submit(
+                command(batch),
+                durability,
+                outcome -> answers.execute(() -> {
+                    if (outcome instanceof Outcome.Committed done) {
+                        callback.completed(done.revision(), null);
+                    } else {
+                        callback.completed(-1, ((Outcome.Failed) outcome).failure()); // A batch has no conditions.
+                    }
+                }));
     }
 
     private static Command command(WriteBatch batch) {
-        return Command.write(batch).by(Sender.SYSTEM);
+        return new Command(List.of(), batch, List.of(), Command.OnFailure.ABORT, 0, null, Sender.SYSTEM, null);
     }
 
-    private void submit(Command command, Durability durability, Outcome outcome) {
+    private void submit(Command command, Durability durability, Consumer<Outcome> callback) {
         if (closing) {
-            outcome.failed(
-                    new StoreException(StoreException.Kind.CLOSED, "the store in " + directory() + " has been closed"));
+            callback.accept(new Outcome.Failed(new StoreException(
+                    StoreException.Kind.CLOSED, "the store in " + directory() + " has been closed")));
         } else {
-            sequencer.submit(command, durability, outcome);
+            sequencer.submit(command, durability, callback);
         }
     }
 
@@ -177,17 +179,7 @@ public final class EmbeddedStore extends Store {
     private UpdateResult await(Command command, Durability durability) {
         while (true) {
             CompletableFuture<UpdateResult> done = new CompletableFuture<>();
-            submit(command, durability, new Outcome() {
-                @Override
-                void ended(UpdateResult result) {
-                    done.complete(result);
-                }
-
-                @Override
-                public void failed(StoreException failure) {
-                    done.completeExceptionally(failure);
-                }
-            });
+            submit(command, durability, outcome -> complete(done, command, outcome));
             try {
                 return done.join();
             } catch (CompletionException e) {
@@ -202,36 +194,130 @@ public final class EmbeddedStore extends Store {
         }
     }
 
-    /** Turns the outcome of a command into a result. */
-    private abstract static class Outcome implements CommandCallback {
-
-        abstract void ended(UpdateResult result);
-
-        @Override
-        public void committed(long revision, long[] counters) {
-            List<Long> values = counters.length == 0
-                    ? List.of()
-                    : Arrays.stream(counters).boxed().toList();
-            ended(new UpdateResult(revision, values, -1, 0));
-        }
-
-        @Override
-        public void conditionFailed(int condition, long currentRevision) {
-            ended(new UpdateResult(0, List.of(), condition, currentRevision));
+    private static void complete(CompletableFuture<UpdateResult> future, Command command, Outcome outcome) {
+        switch (outcome) {
+            case Outcome.Committed done -> {
+                long[] counters = command.counters(done.results());
+                future.complete(new UpdateResult(
+                        done.revision(),
+                        counters.length == 0
+                                ? List.of()
+                                : Arrays.stream(counters).boxed().toList(),
+                        -1,
+                        0));
+            }
+            case Outcome.ConditionFailed unmet ->
+                future.complete(new UpdateResult(0, List.of(), unmet.condition(), unmet.keyRevision()));
+            case Outcome.Failed failed -> future.completeExceptionally(failed.failure());
         }
     }
 
-    /** Ends the keys whose deadline has passed soon after this call, which matters to tests that move the clock. */
+    // ---- Reads, which hide the keys that have expired ----
+
+    @Override
+    public @Nullable Entry getEntry(byte[] key) {
+        return find(key).entry();
+    }
+
+    @Override
+    public Lookup find(byte[] key) {
+        while (true) {
+            Lookup found = super.find(key);
+            Entry entry = found.entry();
+            if (entry == null || !mayBeOverdue(found.deadlineMicros())) {
+                return found;
+            }
+            long live = liveRevision(key);
+            if (live == 0 || live == entry.revision()) {
+                return live == 0 ? Lookup.ABSENT : found;
+            }
+        }
+    }
+
+    @Override
+    public Lookup lookup(byte[] key) {
+        Lookup found = super.lookup(key);
+        return mayBeOverdue(found.deadlineMicros()) ? Lookup.COLD : found;
+    }
+
+    @Override
+    public KeyVersion keyVersion(byte[] key) {
+        while (true) {
+            KeyVersion version = super.keyVersion(key);
+            long live = mayBeOverdue(version.deadlineMicros()) ? liveRevision(key) : version.revision();
+            if (live == 0 || live == version.revision()) {
+                return live == 0 ? KeyVersion.ABSENT : version;
+            }
+        }
+    }
+
+    @Override
+    public Optional<KeyVersion> lookupKeyVersion(byte[] key) {
+        return super.lookupKeyVersion(key).filter(version -> !mayBeOverdue(version.deadlineMicros()));
+    }
+
+    @Override
+    public OptionalLong lookupKeyRevision(byte[] key) {
+        return lookupKeyVersion(key)
+                .map(version -> OptionalLong.of(version.revision()))
+                .orElse(OptionalLong.empty());
+    }
+
+    @Override
+    public int valueLength(byte[] key) {
+        return keyRevision(key) == 0 ? 0 : super.valueLength(key);
+    }
+
+    @Override
+    public Cursor range(KeyRange range, Order order) {
+        awaitTime();
+        return sequencer.overdue().live(super.range(range, order), Consistency.LINEARIZABLE);
+    }
+
+    @Override
+    public Snapshot snapshot() {
+        awaitTime();
+        return new LiveSnapshot(super.snapshot(), sequencer.overdue());
+    }
+
+    private boolean mayBeOverdue(long deadlineMicros) {
+        return sequencer.overdue().mayBeOverdue(deadlineMicros, Consistency.LINEARIZABLE);
+    }
+
+    private long liveRevision(byte[] key) {
+        awaitTime();
+        try (Snapshot now = super.snapshot()) {
+            return sequencer.overdue().revision(now, key, Consistency.LINEARIZABLE);
+        }
+    }
+
+    /** Waits until the log has decided all deadlines that have passed by now. */
+    private void awaitTime() {
+        OverdueKeys overdue = sequencer.overdue();
+        long now = overdue.latestMicros(Consistency.LINEARIZABLE);
+        if (!closing && overdue.mayNeedTime(now) && overdue.needsTime(now)) {
+            CompletableFuture<Boolean> logged = new CompletableFuture<>();
+            sequencer.passTime(now, () -> logged.complete(true));
+            logged.join();
+        }
+    }
+
+    /** Deletes the keys whose deadline has passed soon after this call, which matters to tests that move the clock. */
     void checkDeadlines() {
         sequencer.expiry().check();
     }
 
-    /** Returns whether the deadline of some keys has passed, and they have not ended yet. */
+    /** See {@link KeyExpiry#stopSweeps}. */
+    void stopSweeps() {
+        sequencer.expiry().stopSweeps();
+    }
+
+    /** Returns whether the deadline of some keys has passed, and they are not deleted yet. */
     boolean hasDueKeys() {
         return sequencer.expiry().isBehind();
     }
 
-    /** Ends no more keys. Then does the same as {@link Store#close}, and waits for the callbacks. */
+    /** Deletes no more expired keys. Then does the same as {@link Store#close}, and waits for the callbacks. */
     @Override
     public void close() {
         closing = true;

@@ -4,17 +4,14 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.CommandRights;
-import dev.varve.commands.ComputedChange;
-import dev.varve.commands.Condition;
-import dev.varve.commands.RepeatedKey;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,45 +34,43 @@ public final class Update {
 
     private static final int NAME_BYTES_MAX = 255;
 
-    private final List<Condition> conditions = new ArrayList<>();
-    private final WriteBatch changes = new WriteBatch();
-    private final List<ComputedChange> computed = new ArrayList<>();
+    private final Write write = new Write();
     private byte @Nullable [] name;
 
     /** Adds the condition that a key exists. */
     public Update ifExists(byte[] key) {
-        conditions.add(new Condition.Exists(requireNonNull(key, "key")));
+        write.ifExists(requireNonNull(key, "key"));
         return this;
     }
 
     /** Adds the condition that a key does not exist. */
     public Update ifAbsent(byte[] key) {
-        conditions.add(new Condition.Absent(requireNonNull(key, "key")));
+        write.ifAbsent(requireNonNull(key, "key"));
         return this;
     }
 
     /** Adds the condition that the write with this revision was the last one of a key, which still exists. */
     public Update ifRevision(byte[] key, long revision) {
-        conditions.add(new Condition.RevisionIs(requireNonNull(key, "key"), revision));
+        write.ifRevision(requireNonNull(key, "key"), revision);
         return this;
     }
 
     /** Adds the condition that a key has this value. */
     public Update ifValue(byte[] key, byte[] value) {
-        conditions.add(new Condition.ValueIs(requireNonNull(key, "key"), requireNonNull(value, "value")));
+        write.ifValue(requireNonNull(key, "key"), requireNonNull(value, "value"));
         return this;
     }
 
     /** Sets the value of a key, which then has no deadline. */
     public Update put(byte[] key, byte[] value) {
-        changes.put(key, value);
+        write.put(key, value);
         return this;
     }
 
-    /** Sets the value of a key that ends by itself: see {@link EmbeddedStore#put(byte[], byte[], Duration)}. */
+    /** Sets the value of a key that expires: see {@link EmbeddedStore#put(byte[], byte[], Duration)}. */
     public Update put(byte[] key, byte[] value, Duration timeToLive) {
-        computed.add(new ComputedChange.ExpiringPut(
-                requireNonNull(key, "key"), requireNonNull(value, "value"), micros(timeToLive)));
+        write.add(new Operation.Set(
+                requireNonNull(key, "key"), requireNonNull(value, "value"), Expiry.in(micros(timeToLive))));
         return this;
     }
 
@@ -91,19 +86,19 @@ public final class Update {
 
     /** Adds to a counter: see {@link EmbeddedStore#increment}. The result has the new value. */
     public Update increment(byte[] key, long by) {
-        computed.add(new ComputedChange.Increment(requireNonNull(key, "key"), by));
+        write.increment(requireNonNull(key, "key"), by);
         return this;
     }
 
     /** Removes a key; no error if there is none. */
     public Update delete(byte[] key) {
-        changes.delete(key);
+        write.delete(key);
         return this;
     }
 
     /** Removes every key of a range. */
     public Update deleteRange(KeyRange range) {
-        changes.deleteRange(range);
+        write.deleteRange(range);
         return this;
     }
 
@@ -126,13 +121,13 @@ public final class Update {
 
     /** @throws StoreException if there is no change, or a key occurs twice */
     Command command() {
-        byte[] repeated = RepeatedKey.of(changes.mutations(), computed);
+        byte[] repeated = write.repeatedKey();
         if (repeated != null) {
             throw new StoreException(
                     StoreException.Kind.INVALID_ARGUMENT,
                     "the key \"" + CommandRights.shown(repeated) + "\" occurs in two changes of the same update");
         }
-        Command command = new Command(conditions, changes, computed, null, Sender.SYSTEM, null);
+        Command command = write.command(Sender.SYSTEM);
         byte[] given = name;
         return given == null ? command : command.named(RequestId.ofClient(given, command));
     }

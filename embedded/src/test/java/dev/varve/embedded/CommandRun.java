@@ -131,8 +131,10 @@ final class CommandRun {
                 generator.options().withLogRetentionBytes(1L << 30).withMaxPendingBytes(16 << 20);
         resident = random.nextInt(4) != 0;
         machine.files().setResidentReads(resident);
-        return EmbeddedStore.open(
+        EmbeddedStore opened = EmbeddedStore.open(
                 CheckedStore.DIRECTORY, resident ? options : options.withCacheBytes(4 << 20), machine.environment());
+        opened.stopSweeps();
+        return opened;
     }
 
     private void step() {

@@ -4,24 +4,33 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.OverdueKeys;
 import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
+import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
+import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -246,5 +255,81 @@ class EmbeddedStoreTest {
         assertThat(kindOf(() -> store.put(KEY, KEY))).isEqualTo(StoreException.Kind.CLOSED);
         assertThat(store.writeAsync(new WriteBatch().put(KEY, KEY), Durability.LEADER))
                 .isCompletedExceptionally();
+    }
+
+    @Test
+    void noReadSeesAKeyAfterItsDeadline() {
+        List<Function<EmbeddedStore, Object>> reads = List.of(
+                store -> store.get(KEY) == null,
+                store -> store.keyRevision(KEY) == 0,
+                store -> store.valueLength(KEY) == 0,
+                store -> store.lookup(KEY).entry() == null,
+                store -> store.lookupKeyRevision(KEY).orElse(0) == 0,
+                store -> store.update(new Update().ifExists(KEY).delete(KEY)).failedCondition() == 0,
+                store -> {
+                    try (Cursor keys = store.range(KeyRange.all())) {
+                        return !keys.next();
+                    }
+                },
+                store -> {
+                    try (Snapshot now = store.snapshot()) {
+                        return now.get(KEY) == null;
+                    }
+                });
+        try (EmbeddedStore store = open()) {
+            for (int i = 0; i < reads.size(); i++) {
+                store.put(KEY, KEY, Duration.ofHours(1));
+                try (Snapshot before = store.snapshot()) {
+                    machine.clock().advance(Duration.ofHours(1));
+                    assertThat(reads.get(i).apply(store)).as("read %d", i).isEqualTo(true);
+                    assertThat(before.get(KEY)).as("a snapshot keeps its keys").isEqualTo(KEY);
+                }
+            }
+        }
+    }
+
+    @Test
+    void aKeyWhoseDeadlineAProgramHasSetItselfNeverExpires() {
+        try (EmbeddedStore store = open()) {
+            store.write(new WriteBatch().put(KEY, bytes("41"), 1), Durability.MAJORITY);
+            store.put(OTHER, OTHER, Duration.ofHours(1));
+            machine.clock().advance(Duration.ofHours(1));
+
+            assertThat(store.get(OTHER)).isNull();
+            assertThat(store.increment(KEY, 1)).isEqualTo(42);
+            assertThat(store.find(KEY).deadlineMicros()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void aStoreThatCannotWriteGoesByItsClock() {
+        try (EmbeddedStore store = open()) {
+            store.put(KEY, KEY, Duration.ofHours(1));
+            machine.files()
+                    .faults()
+                    .failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC), ".log"), 1, FaultPlan::inputOutputError);
+            assertThat(kindOf(() -> store.put(OTHER, OTHER))).isEqualTo(StoreException.Kind.OUTCOME_UNKNOWN);
+            assertThat(store.get(KEY)).isEqualTo(KEY);
+            machine.clock().advance(Duration.ofHours(1));
+
+            assertThat(store.get(KEY)).isNull();
+        }
+    }
+
+    @Test
+    void theRowsOfDeletedKeysAreSweptAway() {
+        try (EmbeddedStore store = open()) {
+            Update update = new Update();
+            IntStream.range(0, 3000).forEach(i -> update.put(bytes("s/" + i), KEY, Duration.ofDays(365)));
+            store.update(update);
+            store.deleteRange(KeyRange.prefix(bytes("s/")));
+            OverdueKeys rows = OverdueKeys.ofMember(store);
+            for (int i = 0; i < 4000 && rows.hasDeadlines(); i++) {
+                machine.clock().advance(Duration.ofSeconds(10));
+                store.checkDeadlines();
+                LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
+            }
+            assertThat(rows.hasDeadlines()).isFalse();
+        }
     }
 }

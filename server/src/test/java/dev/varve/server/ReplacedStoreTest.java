@@ -4,7 +4,7 @@ import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.RawClient.Answer;
@@ -136,16 +136,16 @@ class ReplacedStoreTest {
     void whatGoesWrongForOneConnectionDisturbsNoOther(@TempDir Path data) throws Exception {
         try (Store store = Store.open(data, StoreOptions.defaults());
                 ExecutorService reads = Executors.newCachedThreadPool()) {
-            List<CommandCallback> written = new ArrayList<>();
+            List<Consumer<Outcome>> written = new ArrayList<>();
             AtomicBoolean failing = new AtomicBoolean();
             CountDownLatch failed = new CountDownLatch(1);
             ServedStore served = overriding(new StandaloneStore(store, "a", reads), (method, arguments) -> {
                 switch (method) {
                     case "submit" -> {
-                        written.addFirst((CommandCallback) arguments[3]);
+                        written.addFirst(callback(arguments[3]));
                         if (written.size() == 2) {
-                            written.forEach(callback -> callback.committed(
-                                    7, CommandCallback.NO_COUNTERS)); // The last one is answered first.
+                            written.forEach(callback ->
+                                    callback.accept(new Outcome.Committed(7))); // The last one is answered first.
                         }
                         return true;
                     }
@@ -234,7 +234,8 @@ class ReplacedStoreTest {
         return (ServedStore) Proxy.newProxyInstance(
                 ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
                     switch (method.getName()) {
-                        case "submit" -> waiting.add(() -> ((CommandCallback) arguments[3]).failed(stopping));
+                        case "submit" ->
+                            waiting.add(() -> callback(arguments[3]).accept(new Outcome.Failed(stopping)));
                         case "awaitCurrent" ->
                             waiting.add(() -> ((Consumer<StoreException>) arguments[2]).accept(stopping));
                         case "isCurrent" -> {
@@ -246,5 +247,10 @@ class ReplacedStoreTest {
                     }
                     return null;
                 });
+    }
+
+    @SuppressWarnings("unchecked") // The type of the parameter.
+    private static Consumer<Outcome> callback(Object argument) {
+        return (Consumer<Outcome>) argument;
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
@@ -147,7 +148,7 @@ public final class AccessControl {
             callback.accept(null);
             return;
         }
-        served.awaitCurrent(Consistency.LINEARIZABLE.below(), deadlineNanos, failure -> {
+        served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             ServiceException refusal = failure == null ? null : ServiceException.of(failure);
             if (refusal == null) {
                 try {

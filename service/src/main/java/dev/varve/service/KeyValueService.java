@@ -1,26 +1,20 @@
 package dev.varve.service;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
 import dev.varve.commands.CommandRights;
-import dev.varve.commands.Condition;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.commands.users.Right;
-import dev.varve.commands.users.User;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes keys for clients, whatever the protocol. Thread-safe. */
@@ -53,7 +47,7 @@ public final class KeyValueService {
 
     /** The durability that a write gets if it asks for this one: never less. */
     public Durability durability(Durability asked) {
-        return Durability.of(served.durability(asked.below()));
+        return served.durability(asked);
     }
 
     // ---- Writes ----
@@ -81,138 +75,54 @@ public final class KeyValueService {
         Durability durability = terms.durability();
         served.submit(
                 name == null ? command : command.named(RequestId.ofClient(name, command)),
-                durability == null ? dev.varve.storage.Durability.MAJORITY : durability.below(),
+                durability == null ? Durability.MAJORITY : durability,
                 terms.deadlineNanos(),
-                new Submitted(caller, outcome));
+                ended -> tell(caller, !command.operations().isEmpty(), ended, outcome));
     }
 
-    private record Submitted(Caller caller, WriteOutcome outcome) implements CommandCallback {
-
-        @Override
-        public void committed(long revision, long[] counters) {
-            outcome.committed(revision, counters);
-        }
-
-        @Override
-        public void conditionFailed(int condition, long currentRevision) {
-            outcome.conditionFailed(condition, currentRevision);
-        }
-
-        @Override
-        public void failed(StoreException failure) {
-            outcome.failed(caller.refusal(ServiceException.ofWrite(failure)));
-        }
-    }
-
-    /**
-     * Carries out operations as one write, on whatever node leads. The caller needs the right to write each key that
-     * can change, and to read all others.
-     *
-     * @param watched revisions that the keys must still have; 0 for a key that must not exist
-     */
-    public void transact(
-            Caller caller,
-            Transaction transaction,
-            Map<byte[], Long> watched,
-            WriteTerms terms,
-            TransactionOutcome outcome) {
-        Command command;
-        try {
-            Caller now = caller.current();
-            command = Command.transact(conditions(watched), transaction).by(now.sender());
-            StoreException refusal = CommandRights.refusal(now.user(), command);
-            if (refusal != null) {
-                outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
-                return;
-            }
-            limits.check(command);
-        } catch (ServiceException e) { // Such as a secret that has just expired.
-            outcome.failed(e);
-            return;
-        }
-        served.submit(
-                command,
-                dev.varve.storage.Durability.MAJORITY,
-                terms.deadlineNanos(),
-                new Transacted(caller, transaction, outcome));
-    }
-
-    private static List<Condition> conditions(Map<byte[], Long> watched) {
-        List<Condition> conditions = new ArrayList<>();
-        watched.forEach((key, revision) ->
-                conditions.add(revision == 0 ? new Condition.Absent(key) : new Condition.RevisionIs(key, revision)));
-        return conditions;
-    }
-
-    private record Transacted(Caller caller, Transaction transaction, TransactionOutcome outcome)
-            implements CommandCallback {
-
-        @Override
-        public void committed(long revision, long[] counters) {
-            List<Result> results = transaction.results();
-            if (results == null) {
-                failed(Transaction.notRemembered());
-            } else {
-                outcome.done(results);
-            }
-        }
-
-        @Override
-        public void conditionFailed(int condition, long currentRevision) {
-            outcome.conditionFailed();
-        }
-
-        @Override
-        public void failed(StoreException failure) {
-            outcome.failed(caller.refusal(ServiceException.ofWrite(failure)));
+    private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
+        switch (ended) {
+            case Outcome.Committed done
+            when hasResults && done.results().isEmpty() ->
+                outcome.failed(new ServiceException(
+                        ServiceException.Kind.OUTCOME_UNKNOWN,
+                        "the write was made, but its results are not remembered"));
+            case Outcome.Committed done -> outcome.committed(done.revision(), done.results());
+            case Outcome.ConditionFailed unmet -> outcome.conditionFailed(unmet.condition(), unmet.keyRevision());
+            case Outcome.Failed failed -> outcome.failed(caller.refusal(ServiceException.ofWrite(failed.failure())));
         }
     }
 
     // ---- Reads ----
 
-    /** Reads several keys at one moment. The caller needs the right to read each of them. */
-    public void states(Caller caller, List<Operation.Get> reads, ReadTerms terms, StatesReader reader) {
-        try {
-            Store store = served.store();
-            whenCurrent(
-                    store,
-                    terms,
-                    reader,
-                    lag -> new StatesRead(caller, served, store, pool, reads, terms, reader).begin());
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            reader.failed(ServiceException.of(e));
-        } catch (ServiceException e) {
-            reader.failed(e);
-        }
+    /** Applies operations that {@linkplain Operation#onlyReads only read}, on this node and as of one revision. */
+    public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
+        read(caller, terms, reader, reading -> new OperationsRead(reading, operations, reader).begin());
     }
 
     /** Reads the value of a key. The caller needs the right to read it. */
     public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        read(caller, key, terms, reader, false);
+        read(caller, terms, reader, reading -> new ValueRead(reading, key, reader, false).begin());
     }
 
-    /**
-     * Reads the length of a value, and the value only if that takes no longer. The reader receives one of them.
-     */
+    /** Reads the length of a value, and the value only if that takes no longer. The reader receives one of them. */
     public void length(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        read(caller, key, terms, reader, true);
+        read(caller, terms, reader, reading -> new ValueRead(reading, key, reader, true).begin());
     }
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
-        try {
-            Store store = served.store();
-            whenCurrent(store, terms, reader, lag -> {
-                caller.current()
-                        .require(
-                                Permission.READ, query); // Rights that were revoked before the read began are gone now.
-                reader.range(new RangeEntries(served, store, query), store.revision(), lag);
-            });
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            reader.failed(ServiceException.of(e));
-        } catch (ServiceException e) {
-            reader.failed(e);
-        }
+        read(
+                caller,
+                terms,
+                reader,
+                reading -> reading.whenTimeIsLogged(() -> {
+                    caller.current()
+                            .require(
+                                    Permission.READ,
+                                    query); // Rights that were revoked before the read began are gone now.
+                    reader.range(new RangeEntries(reading, query), reading.store.revision(), reading.lag);
+                }));
     }
 
     /**
@@ -252,18 +162,15 @@ public final class KeyValueService {
     }
 
     private void keys(Caller caller, byte[] prefix, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
-        try {
-            Store store = served.store();
-            whenCurrent(store, terms, reader, lag -> {
-                User user = caller.current().user();
-                ReadableKeys keys = new ReadableKeys(served, store, user, prefix, after);
-                pool.run(reader, new KeysRead(keys, terms, reader, served::nanos));
-            });
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            reader.failed(ServiceException.of(e));
-        } catch (ServiceException e) {
-            reader.failed(e);
-        }
+        read(
+                caller,
+                terms,
+                reader,
+                reading -> reading.whenTimeIsLogged(() -> {
+                    ReadableKeys keys =
+                            new ReadableKeys(reading, caller.current().user(), prefix, after);
+                    pool.run(reader, new KeysRead(keys, terms, reader, served::nanos));
+                }));
     }
 
     /**
@@ -272,20 +179,16 @@ public final class KeyValueService {
      * @param wanted the count is reported as soon as it reaches this number, else when the wait is over
      * @param counted receives the count, on the thread of the request
      */
-    public void replicas(int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
-        try {
-            Store store = served.store();
-            whenCurrent(store, terms, request, lag -> {
-                Executor suspended = request.suspend();
-                served.countApplied(
-                        store.revision(),
-                        wanted,
-                        waitUntilNanos,
-                        count -> suspended.execute(() -> counted.accept(count)));
-            });
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            request.failed(ServiceException.of(e));
-        }
+    public void replicas(
+            Caller caller, int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
+        read(caller, terms, request, reading -> {
+            Executor suspended = request.suspend();
+            served.countApplied(
+                    reading.store.revision(),
+                    wanted,
+                    waitUntilNanos,
+                    count -> suspended.execute(() -> counted.accept(count)));
+        });
     }
 
     /** Returns the cluster time as this node knows it, in microseconds since 1970. */
@@ -304,82 +207,11 @@ public final class KeyValueService {
         }
     }
 
-    private void read(Caller caller, byte[] key, ReadTerms terms, ValueReader reader, boolean lengthOnly) {
-        try {
-            Store store = served.store();
-            if (terms.least() != null || !isCurrent(terms)) {
-                whenCurrent(store, terms, reader, lag -> read(caller, store, key, terms, reader, lengthOnly, lag));
-            } else { // The usual case does without a closure.
-                read(caller, store, key, terms, reader, lengthOnly, served.lag());
-            }
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            reader.failed(ServiceException.of(e));
-        } catch (ServiceException e) {
-            reader.failed(e);
-        }
-    }
-
-    private void read(
-            Caller caller, Store store, byte[] key, ReadTerms terms, ValueReader reader, boolean lengthOnly, long lag) {
-        caller.current().require(Permission.READ, key); // As in a range.
-        RevisionToken token = terms.known();
-        long known = token == null || token.incarnation() != store.incarnation() ? 0 : token.revision();
-        long missing = ValueRead.fromMemory(served, store, key, known, reader, lengthOnly, lag, 0);
-        if (missing != ValueRead.DONE) {
-            new ValueRead(caller, served, pool, store, key, known, reader, lengthOnly, lag).goOn(missing);
-        }
-    }
-
-    private boolean isCurrent(ReadTerms terms) {
-        return served.isCurrent(terms.consistency().below());
-    }
-
-    /**
-     * Reads once the state of the store is as new as the terms demand. If another store replaces this one meanwhile,
-     * the read fails, since this one is closed then.
-     *
-     * @param read is given the lag
-     */
-    private void whenCurrent(Store store, ReadTerms terms, ReadRequest request, LongConsumer read) {
-        RevisionToken least = terms.least();
-        if (least != null && least.incarnation() != store.incarnation()) {
-            request.failed(new ServiceException(
-                    ServiceException.Kind.OTHER_INCARNATION,
-                    "the least revision was counted by another incarnation of the store"));
-        } else if (least != null && least.revision() > store.revision()) {
-            await(
-                    request,
-                    callback -> served.awaitRevision(least.revision(), terms.deadlineNanos(), callback),
-                    () -> whenConsistent(terms, request, read));
-        } else {
-            whenConsistent(terms, request, read);
-        }
-    }
-
-    private void whenConsistent(ReadTerms terms, ReadRequest request, LongConsumer read) {
-        if (isCurrent(terms)) {
-            read.accept(served.lag());
-        } else {
-            await(
-                    request,
-                    callback -> served.awaitCurrent(terms.consistency().below(), terms.deadlineNanos(), callback),
-                    () -> read.accept(-1));
-        }
-    }
-
-    private static void await(ReadRequest request, Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
-        Executor suspended = request.suspend();
-        begin.accept(failure -> suspended.execute(() -> {
-            try {
-                if (failure != null) {
-                    throw failure;
-                }
-                then.run();
-            } catch (StoreException e) {
-                request.failed(ServiceException.of(e));
-            } catch (ServiceException e) {
-                request.failed(e);
-            }
-        }));
+    /** Starts a read, once the state of the store is as new as the terms demand. */
+    private void read(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
+        Reading.guarded(request, () -> {
+            Reading reading = new Reading(caller, served, pool, terms, request);
+            reading.whenCurrent(() -> read.accept(reading));
+        });
     }
 }

@@ -1,6 +1,5 @@
 package dev.varve.service;
 
-import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -13,15 +12,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RangeEntries implements AutoCloseable {
 
-    private final ServedStore served;
+    private final Reading reading;
     private final Store store;
     private final RangeQuery query;
     private long left;
     private @Nullable Cursor cursor;
 
-    RangeEntries(ServedStore served, Store store, RangeQuery query) {
-        this.served = served;
-        this.store = store;
+    RangeEntries(Reading reading, RangeQuery query) {
+        this.reading = reading;
+        this.store = reading.store;
         this.query = query;
         this.left = query.limit();
     }
@@ -67,9 +66,9 @@ public final class RangeEntries implements AutoCloseable {
         return open().value();
     }
 
-    /** The time until the key of the present entry ends; 0 if it ends now, -1 if it does not end. */
+    /** The time until the key of the present entry expires; -1 if it never does. */
     public long expiresInMillis() {
-        return ValueRead.expiresInMillis(served, open().deadlineMicros());
+        return ValueRead.expiresInMillis(reading.served, open().deadlineMicros());
     }
 
     /** The revision of the state that is read. */
@@ -98,7 +97,7 @@ public final class RangeEntries implements AutoCloseable {
     private Cursor open() {
         Cursor opened = cursor;
         if (opened == null) {
-            opened = query.withValues() ? store.range(query.keys(), query.order()) : keys();
+            opened = reading.live(query.withValues() ? store.range(query.keys(), query.order()) : keys());
             cursor = opened;
         }
         return opened;

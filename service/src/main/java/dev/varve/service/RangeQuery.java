@@ -81,7 +81,7 @@ public final class RangeQuery {
     }
 
     /** The range without regard to where it goes on. */
-    KeyRange asked() {
+    public KeyRange asked() {
         return asked;
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.Consistency;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,8 +2,6 @@ package dev.varve.service;
 
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.replication.node.ServedStore;
-import dev.varve.storage.Store;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -15,8 +13,7 @@ import org.jspecify.annotations.Nullable;
 /** Iterates over the keys that a user may read, in order. Each call may wait for the disk. Not thread-safe. */
 final class ReadableKeys implements Iterator<byte[]>, AutoCloseable {
 
-    private final ServedStore served;
-    private final Store store;
+    private final Reading reading;
     private final Iterator<byte[]> prefixes;
     private final byte @Nullable [] after;
     private @Nullable RangeEntries entries;
@@ -26,9 +23,8 @@ final class ReadableKeys implements Iterator<byte[]>, AutoCloseable {
      * @param prefix the beginning of all keys
      * @param after only keys that follow this one; null for all
      */
-    ReadableKeys(ServedStore served, Store store, User user, byte[] prefix, byte @Nullable [] after) {
-        this.served = served;
-        this.store = store;
+    ReadableKeys(Reading reading, User user, byte[] prefix, byte @Nullable [] after) {
+        this.reading = reading;
         this.prefixes = prefixes(user, prefix).iterator();
         this.after = after;
     }
@@ -67,9 +63,7 @@ final class ReadableKeys implements Iterator<byte[]>, AutoCloseable {
             } else if (prefixes.hasNext()) {
                 close();
                 entries = new RangeEntries(
-                        served,
-                        store,
-                        RangeQuery.prefix(prefixes.next()).keysOnly().after(after));
+                        reading, RangeQuery.prefix(prefixes.next()).keysOnly().after(after));
             } else {
                 return false;
             }

@@ -4,181 +4,158 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 
 /**
- * A read of one key that memory alone cannot answer: it needs the disk, memory for a large value, or another replica.
+ * A read of one key. Memory alone answers most. Others need the disk, memory for a large value, another replica, or the
+ * log's decision whether the key has expired.
  */
 final class ValueRead {
 
-    /** The read was answered. */
-    static final long DONE = 0;
-
-    /** The read may need the disk. */
-    private static final long COLD = -1;
-
-    private final Caller caller;
-    private final ServedStore served;
-    private final ReadPool pool;
+    private final Reading reading;
     private final Store store;
     private final byte[] key;
-    private final long known;
     private final ValueReader reader;
     private final boolean lengthOnly;
-    private final long lag;
+
+    /** A revision of the key that the reader need not be told; 0 for none. */
+    private final long known;
 
     /** The memory that the reader has reserved for the value. */
     private long reservedBytes;
 
-    /** @param known a revision of the key that the reader need not be told; 0 for none */
-    ValueRead(
-            Caller caller,
-            ServedStore served,
-            ReadPool pool,
-            Store store,
-            byte[] key,
-            long known,
-            ValueReader reader,
-            boolean lengthOnly,
-            long lag) {
-        this.caller = caller;
-        this.served = served;
-        this.pool = pool;
-        this.store = store;
+    /** A revision of the key that has not expired, whatever the clock says; 0 for none. */
+    private long live;
+
+    ValueRead(Reading reading, byte[] key, ValueReader reader, boolean lengthOnly) {
+        RevisionToken token = reading.terms.known();
+        this.reading = reading;
+        this.store = reading.store;
         this.key = key;
-        this.known = known;
+        this.known = token == null || token.incarnation() != store.incarnation() ? 0 : token.revision();
         this.reader = reader;
         this.lengthOnly = lengthOnly;
-        this.lag = lag;
     }
 
-    /**
-     * Answers a read if the value is in memory.
-     *
-     * @return {@link #DONE}, or what is missing: {@link #COLD}, or the memory to reserve for a large value
-     */
-    static long fromMemory(
-            ServedStore served,
-            Store store,
-            byte[] key,
-            long known,
-            ValueReader reader,
-            boolean lengthOnly,
-            long lag,
-            long reservedBytes) {
+    /** Answers at once if the value is in memory, or gets what is missing and reads again. */
+    void begin() {
+        requireRight();
         long revision = store.revision(); // Before the lookup, which then sees at least this revision.
-        Lookup lookup;
+        KeyVersion version = KeyVersion.ABSENT;
+        Lookup lookup = Lookup.COLD;
         try {
-            if (known > 0) {
-                KeyVersion version = store.lookupKeyVersion(key).orElse(KeyVersion.ABSENT);
-                if (version.revision() == known) {
-                    reader.unchanged(known, expiresInMillis(served, version.deadlineMicros()));
-                    return DONE;
-                }
-            }
-            lookup = store.lookup(key);
+            version = known > 0 ? store.lookupKeyVersion(key).orElse(version) : version;
+            lookup = isKnown(version) ? lookup : store.lookup(key);
         } catch (StoreException e) {
-            if (e.kind() == StoreException.Kind.CORRUPTION) {
-                return COLD; // Another replica may have the value.
+            if (e.kind() != StoreException.Kind.CORRUPTION) { // Otherwise another replica may have the value.
+                throw e;
             }
-            throw e;
         }
-        return lookup.state() == Lookup.State.COLD
-                ? COLD
-                : tell(served, lookup, reader, lengthOnly, revision, lag, reservedBytes);
-    }
-
-    private static long tell(
-            ServedStore served,
-            Lookup lookup,
-            ValueReader reader,
-            boolean lengthOnly,
-            long revision,
-            long lag,
-            long reservedBytes) {
-        Entry entry = lookup.entry();
-        if (entry == null) {
-            reader.absent();
-            return DONE;
-        }
-        byte[] value = entry.value();
-        long expiresInMillis = expiresInMillis(served, lookup.deadlineMicros());
-        if (lengthOnly) {
-            reader.length(value.length, entry.revision(), expiresInMillis, revision, lag);
-            return DONE;
-        }
-        long needed = reader.memoryFor(value.length);
-        if (needed > reservedBytes) {
-            return needed; // The value is dropped, and read again when there is memory for it.
-        }
-        reader.value(value, entry.revision(), expiresInMillis, revision, lag);
-        return DONE;
-    }
-
-    /**
-     * The time until a key ends, on the clock of this node.
-     *
-     * @param deadlineMicros 0 if it does not end
-     * @return -1 if it does not end
-     */
-    static long expiresInMillis(ServedStore served, long deadlineMicros) {
-        return deadlineMicros == 0 ? -1 : Math.max(0, (deadlineMicros - served.timeMicros()) / 1_000);
-    }
-
-    /** Gets what is missing, and reads again. */
-    void goOn(long missing) {
-        if (missing == COLD) {
-            readCold();
-        } else if (missing != DONE) {
-            reader.withMemory(missing, () -> {
-                reservedBytes = missing;
-                readAgain();
-            });
+        if (isKnown(version)) {
+            tellUnchanged(version);
+        } else if (lookup.state() == Lookup.State.COLD) {
+            reading.pool.run(reader, this::read);
+        } else {
+            tell(lookup, revision);
         }
     }
 
-    private void readAgain() {
-        try {
-            requireRight();
-            goOn(fromMemory(served, store, key, known, reader, lengthOnly, lag, reservedBytes));
-        } catch (StoreException e) { // Such as a store that another one has replaced.
-            reader.failed(ServiceException.of(e));
-        } catch (ServiceException e) {
-            reader.failed(e);
-        }
+    private boolean isKnown(KeyVersion version) {
+        return known > 0 && version.revision() == known;
     }
 
     /** A read that has waited sees what was written meanwhile, so the right must still be there. */
     private void requireRight() {
-        caller.current().require(Permission.READ, key);
+        reading.caller.current().require(Permission.READ, key);
     }
 
-    private void readCold() {
-        pool.run(reader, this::read);
+    private void tellUnchanged(KeyVersion version) {
+        if (isLive(known, version.deadlineMicros())) {
+            reader.unchanged(known, expiresInMillis(reading.served, version.deadlineMicros()));
+        }
+    }
+
+    private void tellLength(int length, KeyVersion version, long revision) {
+        if (isLive(version.revision(), version.deadlineMicros())) {
+            reader.length(
+                    length,
+                    version.revision(),
+                    expiresInMillis(reading.served, version.deadlineMicros()),
+                    revision,
+                    reading.lag);
+        }
+    }
+
+    private void tell(Lookup lookup, long revision) {
+        Entry entry = lookup.entry();
+        if (entry == null) {
+            reader.absent();
+        } else if (lengthOnly) {
+            tellLength(entry.value().length, new KeyVersion(entry.revision(), lookup.deadlineMicros()), revision);
+        } else if (isLive(entry.revision(), lookup.deadlineMicros()) && hasMemory(entry.value().length)) {
+            reader.value(
+                    entry.value(),
+                    entry.revision(),
+                    expiresInMillis(reading.served, lookup.deadlineMicros()),
+                    revision,
+                    reading.lag);
+        }
+    }
+
+    /** Returns false if the key may have expired. The read then starts again, when the log has decided that. */
+    private boolean isLive(long revision, long deadlineMicros) {
+        if (revision == live || !reading.mayBeOverdue(deadlineMicros)) {
+            return true;
+        }
+        reading.whenTimeIsLogged(() -> reading.pool.run(reader, () -> {
+            reading.requireTime();
+            try (Snapshot now = store.snapshot()) {
+                live = reading.served.overdue().revision(now, key, reading.terms.consistency());
+            }
+            return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);
+        }));
+        return false;
+    }
+
+    /** Returns false if a value of this length needs more memory. It is then read again when there is some. */
+    private boolean hasMemory(int length) {
+        long needed = reader.memoryFor(length);
+        if (needed <= reservedBytes) {
+            return true;
+        }
+        reader.withMemory(needed, () -> {
+            reservedBytes = needed;
+            Reading.guarded(reader, this::begin);
+        });
+        return false;
+    }
+
+    /** Returns the time until a key expires, on the clock of this node; -1 if its deadline is 0. */
+    static long expiresInMillis(ServedStore served, long deadlineMicros) {
+        return deadlineMicros == 0 ? -1 : Math.max(0, (deadlineMicros - served.timeMicros()) / 1_000);
     }
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
         long revision = store.revision();
         KeyVersion version = lengthOnly || known > 0 ? version() : KeyVersion.ABSENT;
-        long expiresInMillis = expiresInMillis(served, version.deadlineMicros());
-        if (known > 0 && version.revision() == known) {
-            return () -> reader.unchanged(known, expiresInMillis);
+        if (isKnown(version)) {
+            return () -> Reading.guarded(reader, () -> tellUnchanged(version));
         }
         int length = length();
         if (lengthOnly && length > 0) {
             return version().equals(version)
-                    ? () -> reader.length(length, version.revision(), expiresInMillis, revision, lag)
+                    ? () -> Reading.guarded(reader, () -> tellLength(length, version, revision))
                     : read(); // A write between the calls may have changed the length.
         }
-        long needed = reader.memoryFor(length);
-        if (!lengthOnly && needed > reservedBytes) {
-            return () -> goOn(needed);
+        if (!lengthOnly && reader.memoryFor(length) > reservedBytes) {
+            return () -> hasMemory(length);
         }
         Lookup found = wherever(revision);
         requireRight();
-        return () -> goOn(tell(served, found, reader, lengthOnly, revision, lag, reservedBytes));
+        return () -> Reading.guarded(reader, () -> tell(found, revision));
     }
 
     private int length() {
@@ -205,7 +182,7 @@ final class ValueRead {
             if (e.kind() != StoreException.Kind.CORRUPTION) {
                 throw e;
             }
-            return served.readElsewhere(key, revision, e);
+            return reading.served.readElsewhere(key, revision, e);
         }
     }
 }

@@ -1,5 +1,8 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.Result;
+import java.util.List;
+
 /**
  * Receives the outcome of a write. Exactly one method is called, once, on any thread and perhaps within
  * {@link KeyValueService#write}. It must be quick, and must not block or throw.
@@ -9,10 +12,10 @@ public interface WriteOutcome {
     /**
      * The changes are as durable as was asked, and visible to reads.
      *
-     * @param revision the revision of the write
-     * @param counters the new values of the counters, in the order of the increments
+     * @param revision the revision of the write; 0 if its operations have changed nothing
+     * @param results one for each operation
      */
-    void committed(long revision, long[] counters);
+    void committed(long revision, List<Result> results);
 
     /**
      * A condition did not hold. Nothing was written.

@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.storage.Durability;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -4,10 +4,11 @@
  * <p>{@link dev.varve.service.KeyValueService} reads and writes keys. A front end, such as the HTTP port, decodes a
  * request, calls the service, and encodes what the service tells it:
  *
- * <pre>{@code
- * service.get(key, new ReadTerms(Consistency.LINEARIZABLE, null, deadlineNanos), reader);
- * service.write(new Write().put(key, value).ifAbsent(key), new WriteTerms(null, null, deadlineNanos), outcome);
- * }</pre>
+ * {@snippet class=dev.varve.service.ManualExamples region=calls :
+ * service.get(caller, key, new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos), reader);
+ * Write create = new Write().ifAbsent(key).put(key, value);
+ * service.write(caller, create, new WriteTerms(null, null, deadlineNanos), outcome);
+ * }
  *
  * <p>The service alone knows how new a read must be, which reads may wait for the disk, and that a damaged key is read
  * from another replica. Every failure is a {@link dev.varve.service.ServiceException}; each protocol has its own form

@@ -5,7 +5,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Result;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
@@ -67,6 +70,7 @@ class KeyValueServiceTest {
         directory = data;
         store = Store.open(data, StoreOptions.defaults());
         served = new StandaloneStore(store, "a", Runnable::run);
+        served.overdue().needsTime(Long.MAX_VALUE - 1); // The first range would wait for this look at the deadlines.
         service = on(served);
     }
 
@@ -149,7 +153,7 @@ class KeyValueServiceTest {
         CompletableFuture<String> ended = new CompletableFuture<>();
         service.write(caller(), write, new WriteTerms(null, null, Long.MAX_VALUE), new WriteOutcome() {
             @Override
-            public void committed(long revision, long[] counters) {
+            public void committed(long revision, List<Result> results) {
                 ended.complete("revision " + revision);
             }
 

@@ -117,6 +117,15 @@ public class Store implements AutoCloseable {
     }
 
     /**
+     * Reads what is stored, whatever a subclass hides, for the modules of the server.
+     *
+     * @hidden
+     */
+    public StoreReader reader() {
+        return reader;
+    }
+
+    /**
      * Writes in several steps, for the modules of the server.
      *
      * @hidden

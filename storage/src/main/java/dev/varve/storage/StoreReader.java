@@ -16,8 +16,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the keys of users, as of now or as of a registered revision. Thread-safe. */
-final class StoreReader {
+/**
+ * Reads the keys of users, as of now or as of a registered revision. Programs read through {@link Store}. Thread-safe.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+public final class StoreReader {
 
     /** Stands for the newest visible revision. */
     static final long NOW = Long.MAX_VALUE;
@@ -60,7 +65,7 @@ final class StoreReader {
      *
      * @param resident true to answer {@link Lookup#COLD} instead of waiting for the disk
      */
-    Lookup lookup(byte[] key, boolean resident) {
+    public Lookup lookup(byte[] key, boolean resident) {
         requireNonNull(key, "key");
         requireOpen();
         try {
@@ -85,8 +90,7 @@ final class StoreReader {
      *
      * @param resident true to return null instead of waiting for the disk
      */
-    @Nullable
-    KeyVersion version(byte[] key, boolean resident) {
+    public @Nullable KeyVersion version(byte[] key, boolean resident) {
         IndexEntry entry = indexEntry(key, resident);
         if (entry == null) {
             return KeyVersion.ABSENT;
@@ -95,7 +99,7 @@ final class StoreReader {
     }
 
     /** The length in bytes of the value of a key, or 0 if there is no such key. */
-    int valueLength(byte[] key) {
+    public int valueLength(byte[] key) {
         IndexEntry entry = indexEntry(key, false);
         return entry == null ? 0 : entry.valueLength();
     }

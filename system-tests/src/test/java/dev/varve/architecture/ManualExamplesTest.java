@@ -108,8 +108,6 @@ class ManualExamplesTest {
                 manuals.add(file);
             }
         }
-        // The manuals of these two modules are about to be rewritten.
-        manuals.removeIf(file -> module(file).toString().matches("commands|service"));
         assertThat(manuals).as("manuals with <pre>{@code in place of {@snippet").isEmpty();
     }
 

@@ -70,6 +70,10 @@ final class Rules {
     /** The adapter between the engine and the machine. */
     private static final String ADAPTER = "dev.varve.storage.io..";
 
+    /** What protocols may use below the service: the words of a command, but neither the sequencer nor a store. */
+    private static final String VOCABULARY =
+            "dev\\.varve\\.(commands\\.(operations\\..*|Write|Consistency)|storage\\.(Durability|KeyRange))";
+
     private Rules() {}
 
     static Map<String, ArchRule> all() {
@@ -134,10 +138,11 @@ final class Rules {
     private static ArchRule protocols() {
         return noClasses()
                 .that()
-                .resideInAnyPackage("dev.varve.server.http..", "dev.varve.server.net..")
+                .resideInAnyPackage("dev.varve.server.http..", "dev.varve.server.resp..", "dev.varve.server.net..")
                 .should()
-                .dependOnClassesThat()
-                .resideInAnyPackage(packagesOf("storage"), packagesOf("commands"), packagesOf("replication"))
+                .dependOnClassesThat(
+                        resideInAnyPackage(packagesOf("storage"), packagesOf("commands"), packagesOf("replication"))
+                                .and(DescribedPredicate.not(nameMatching(VOCABULARY))))
                 .because("a protocol decodes, calls the service, and encodes; what a client can ask is defined there");
     }
 

@@ -4,9 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
-import dev.varve.replication.group.Consistency;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.node.RestartingNode;
@@ -125,31 +127,30 @@ class ReleasedStoresTest {
         served.awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime() + PATIENCE_NANOS, current::complete);
         assertThat(current.get()).isNull();
         for (String[] fields : archive.list("requests", " ")) {
-            Command put = Command.put(fields[1].getBytes(UTF_8), fields[2].getBytes(UTF_8));
+            Command put = new Write()
+                    .put(fields[1].getBytes(UTF_8), fields[2].getBytes(UTF_8))
+                    .command(Sender.ANONYMOUS);
             assertThat(submit(served, put.named(RequestId.ofClient(fields[0].getBytes(UTF_8), put))))
                     .as("revision of %s", fields[0])
                     .isEqualTo(Long.parseLong(fields[3]));
         }
         archive.checkContents(served.store(), again);
-        submit(served, Command.put(ReleasedArchive.NEW, ReleasedArchive.NEW));
+        submit(served, new Write().put(ReleasedArchive.NEW, ReleasedArchive.NEW).command(Sender.ANONYMOUS));
     }
 
     private static long submit(ServedStore served, Command command) throws Exception {
         CompletableFuture<Long> revision = new CompletableFuture<>();
-        served.submit(command, Durability.MAJORITY, System.nanoTime() + PATIENCE_NANOS, new CommandCallback() {
-            @Override
-            public void committed(long committed, long[] counters) {
-                revision.complete(committed);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                revision.completeExceptionally(new AssertionError("condition " + condition));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                revision.completeExceptionally(failure);
+        served.submit(command, Durability.MAJORITY, System.nanoTime() + PATIENCE_NANOS, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long committed, var _) -> {
+                    revision.complete(committed);
+                }
+                case Outcome.ConditionFailed(int condition, var _) -> {
+                    revision.completeExceptionally(new AssertionError("condition " + condition));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    revision.completeExceptionally(failure);
+                }
             }
         });
         return revision.get();

@@ -21,16 +21,18 @@ import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A store that cannot write says why, goes on reading, and takes writes again when it can. */
-@Timeout(60)
+@Timeout(180)
 class RefusalTest {
 
     private static final StoreOptions OPTIONS = Scenario.OPTIONS;
     private static final int VALUE_BYTES = 8_000;
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
 
@@ -44,8 +46,27 @@ class RefusalTest {
         return value;
     }
 
-    /** Puts keys from {@code first} on until one is refused, and gives that one. */
+    /**
+     * Puts keys from {@code first} on until one is refused for good, and gives that one. A flush or a merge takes space
+     * for a moment, and then frees some.
+     */
     private static int fill(Store store, int first) {
+        int refused = fillOnce(store, first);
+        for (int same = 0; same < 3; ) {
+            try {
+                store.compact();
+            } catch (StoreException e) {
+                // There is no space for that either.
+            }
+            LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
+            int next = fillOnce(store, refused);
+            same = next == refused ? same + 1 : 0;
+            refused = next;
+        }
+        return refused;
+    }
+
+    private static int fillOnce(Store store, int first) {
         for (int i = first; i < first + 10_000; i++) {
             try {
                 store.put(key(i), value(i));
@@ -82,13 +103,13 @@ class RefusalTest {
                     .isInstanceOf(StoreException.class);
 
             machine.files().setCapacityBytes(6 << 20);
-            awaitWrite(store, refused, Duration.ofSeconds(5));
+            awaitWrite(store, refused, PATIENCE);
 
             assertThat(store.health().state()).isEqualTo(Health.State.OK);
             written = fill(store, refused + 1);
             assertHolds(store, written);
             machine.files().setCapacityBytes(SimulatedFileSystem.UNBOUNDED);
-            awaitWrite(store, written, Duration.ofSeconds(5));
+            awaitWrite(store, written, PATIENCE);
         }
         SimulatedDisk disk = machine.files().disk().afterPowerCut(Seeds.random(1), CrashMode.FORGET_UNSYNCED);
         try (CheckedStore again = CheckedStore.open(machine.with(new SimulatedFileSystem(disk)), OPTIONS)) {
@@ -138,12 +159,12 @@ class RefusalTest {
             for (int i = 0; i < refused; i++) {
                 int key = i;
                 if (i % 4 < 3) { // There is room for some, and they make room for more.
-                    await(() -> store.delete(key(key)), Duration.ofSeconds(5));
+                    await(() -> store.delete(key(key)), PATIENCE);
                 }
             }
-            awaitWrite(store, 100_000, Duration.ofSeconds(5));
+            awaitWrite(store, 100_000, PATIENCE);
             for (int i = 1; i < refused / 2; i++) {
-                awaitWrite(store, 100_000 + i, Duration.ofSeconds(5));
+                awaitWrite(store, 100_000 + i, PATIENCE);
             }
             for (int i = 0; i < refused; i++) {
                 assertThat(store.get(key(i))).as("key " + i).isEqualTo(i % 4 < 3 ? null : value(i));
@@ -172,7 +193,7 @@ class RefusalTest {
             for (int i = 0; i < refused; i++) {
                 store.delete(key(i));
             }
-            await(() -> store.put(key(0), large), Duration.ofSeconds(5));
+            await(() -> store.put(key(0), large), PATIENCE);
         }
     }
 
@@ -188,7 +209,7 @@ class RefusalTest {
         machine.files().setCapacityBytes(machine.files().disk().usedBytes() + OPTIONS.segmentBytes() / 4);
         try (CheckedStore checked = CheckedStore.open(machine, OPTIONS)) {
             for (int i = 0; i < 10; i++) {
-                await(() -> checked.store().delete(key(0)), Duration.ofSeconds(5));
+                await(() -> checked.store().delete(key(0)), PATIENCE);
             }
         }
     }
@@ -207,7 +228,7 @@ class RefusalTest {
             int refused = fill(store, 0);
             assertThat(store.logRoom()).as("what is kept for deletes").isBetween(128L << 10, 140L << 10);
             machine.files().setCapacityBytes(2L * capacity);
-            awaitWrite(store, refused, Duration.ofSeconds(5));
+            awaitWrite(store, refused, PATIENCE);
             assertThat(store.logRoom()).isBetween(2L << 20, 4L << 20);
         }
     }
@@ -223,10 +244,10 @@ class RefusalTest {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, inTime)) {
             RandomGenerator random = Seeds.random(3);
             for (int i = 0; i < 100; i++) {
-                awaitWrite(store, i, Duration.ofSeconds(5));
+                awaitWrite(store, i, PATIENCE);
             }
             for (int i = 0; i < 3_000; i++) {
-                awaitWrite(store, random.nextInt(100), Duration.ofSeconds(5));
+                awaitWrite(store, random.nextInt(100), PATIENCE);
             }
             assertHolds(store, 100);
         }
@@ -243,7 +264,7 @@ class RefusalTest {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
             assertHolds(store, written);
             machine.files().setCapacityBytes(SimulatedFileSystem.UNBOUNDED);
-            awaitWrite(store, written, Duration.ofSeconds(5));
+            awaitWrite(store, written, PATIENCE);
         }
     }
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
+import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.format.FrameEncoder;

@@ -3,6 +3,7 @@ package dev.varve.backup.restore;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;

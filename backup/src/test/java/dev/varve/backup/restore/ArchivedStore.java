@@ -13,6 +13,7 @@ import dev.varve.backup.tasks.BackupCreation;
 import dev.varve.backup.tasks.BackupRun;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.TaskContext;
+import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
+import dev.varve.commands.DeadlineRow;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserRow;
 import dev.varve.storage.Durability;

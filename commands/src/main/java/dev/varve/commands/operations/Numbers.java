@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /** Numbers as decimal text, in the forms that Redis accepts and writes. */
 public final class Numbers {
 
-    private static final int LONG_CHARACTERS_MAX = 20;
+    static final int LONG_CHARACTERS_MAX = 20;
 
     /** Decimal fractions are rounded to so many digits behind the point. */
     private static final int FRACTION_DIGITS = 17;

@@ -6,19 +6,22 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One step of a computed write. The arrays are not copied, and nobody may modify them. */
+/**
+ * One step of a command, as a function of a {@link KeyView}. It touches nothing else, since it may be stopped and
+ * applied again. The arrays are not copied, and nobody may modify them.
+ */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public sealed interface Operation {
+public interface Operation {
 
-    /** Returns the keys that the operation reads or changes. */
+    /** Returns the keys that are known in advance. The operation may use further ones. */
     List<byte[]> keys();
 
-    /** Returns the keys that the operation can change. */
+    /** Returns those of the keys that the operation can change. */
     default List<byte[]> changedKeys() {
         return keys();
     }
 
-    /** Returns the keys whose values the operation needs. Of the others it needs only existence and deadline. */
+    /** Returns those of the keys whose values the operation needs, so that they can be read ahead. */
     default List<byte[]> keysWithValue() {
         return keys();
     }
@@ -28,8 +31,18 @@ public sealed interface Operation {
         return false;
     }
 
-    /** Carries the operation out on the state that the operations before it leave. */
-    Result apply(Evaluation state);
+    /** Returns whether the operation may delete all keys. */
+    default boolean deletesAll() {
+        return false;
+    }
+
+    /** Returns whether the operation changes nothing, so that any node can apply it to a snapshot. */
+    default boolean onlyReads() {
+        return false;
+    }
+
+    /** Applies the operation to the state that the operations before it leave. */
+    Result apply(KeyView view);
 
     /** Returns the size of what the operation writes, besides its keys. */
     default long sizeBytes() {
@@ -37,7 +50,7 @@ public sealed interface Operation {
     }
 
     /** An operation on one key. */
-    sealed interface OnKey extends Operation {
+    interface OnKey extends Operation {
 
         byte[] key();
 
@@ -75,11 +88,37 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
-            return present == null
-                    ? Result.of(0)
-                    : new Result(null, present.deadlineMicros(), returnsValue ? present.bytes() : StoredValue.NOT_READ);
+        public boolean onlyReads() {
+            return true;
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            StoredValue present = returnsValue ? view.get(key) : view.find(key);
+            return present == null ? Result.of(0) : new Result(null, present.deadlineMicros(), present.bytes());
+        }
+    }
+
+    /** Reads the revision of a key. The number is 0 if the key does not exist. Nodes do not send this to each other. */
+    record Revision(byte[] key) implements OnKey {
+        @Override
+        public List<byte[]> changedKeys() {
+            return List.of();
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return List.of();
+        }
+
+        @Override
+        public boolean onlyReads() {
+            return true;
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(view.revision(key));
         }
     }
 
@@ -102,6 +141,11 @@ public sealed interface Operation {
         /** Sets a value whatever the key is. */
         public Set(byte[] key, byte[] value, Expiry expiry) {
             this(key, value, expiry, Only.ALWAYS, null, false);
+        }
+
+        /** Returns whether this sets a value with a time to live, whatever the key is, and returns nothing. */
+        public boolean isExpiringPut() {
+            return only == Only.ALWAYS && expiry.kind() == Expiry.Kind.IN && !returnsOld;
         }
 
         /** On what a {@link Set} depends. */
@@ -136,11 +180,11 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = returnsOld || only == Only.EQUAL ? view.get(key) : view.find(key);
             boolean holds = only.holds(present, expected);
             if (holds) {
-                state.put(key, value, expiry.deadline(present == null ? 0 : present.deadlineMicros(), state.times()));
+                view.put(key, value, expiry.deadline(present == null ? 0 : present.deadlineMicros(), view.times()));
             }
             return new Result(null, holds ? 1 : 0, present == null || !returnsOld ? null : present.bytes());
         }
@@ -163,14 +207,14 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
+        public Result apply(KeyView view) {
             for (byte[] key : keys) {
-                if (state.get(key) != null) {
+                if (view.find(key) != null) {
                     return Result.of(false);
                 }
             }
             for (int i = 0; i < keys.size(); i++) {
-                state.put(keys.get(i), values.get(i), 0);
+                view.put(keys.get(i), values.get(i), 0);
             }
             return Result.of(true);
         }
@@ -184,10 +228,10 @@ public sealed interface Operation {
     /** Appends bytes to a value, and keeps its deadline. The number is the new length. */
     record Append(byte[] key, byte[] suffix) implements OnKey {
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(key);
             int length = present == null ? 0 : present.bytes().length;
-            return WriteAt.write(state, key, present, length, suffix);
+            return WriteAt.write(view, key, present, length, suffix);
         }
 
         @Override
@@ -197,16 +241,16 @@ public sealed interface Operation {
     }
 
     /**
-     * Overwrites a part of a value, and keeps its deadline. Zeros fill the gap behind a shorter value. The number is
+     * Overwrites a part of a value, and keeps its deadline. Zeros fill the gap after a shorter value. The number is
      * the new length.
      */
     record WriteAt(byte[] key, long offset, byte[] bytes) implements OnKey {
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(key);
             return bytes.length == 0
                     ? Result.of(present == null ? 0 : present.bytes().length)
-                    : write(state, key, present, offset, bytes);
+                    : write(view, key, present, offset, bytes);
         }
 
         @Override
@@ -215,14 +259,14 @@ public sealed interface Operation {
         }
 
         private static Result write(
-                Evaluation state, byte[] key, @Nullable StoredValue present, long offset, byte[] bytes) {
+                KeyView view, byte[] key, @Nullable StoredValue present, long offset, byte[] bytes) {
             byte[] old = present == null ? new byte[0] : present.bytes();
-            if (offset > state.valueBytesMax() - bytes.length) {
+            if (offset > view.limits().valueBytesMax() - bytes.length) {
                 return Result.of(Failure.TOO_LARGE);
             }
-            byte[] changed = state.copy(old, Math.max(old.length, (int) offset + bytes.length));
+            byte[] changed = view.copy(old, Math.max(old.length, (int) offset + bytes.length));
             System.arraycopy(bytes, 0, changed, (int) offset, bytes.length);
-            state.put(key, changed, present == null ? 0 : present.deadlineMicros());
+            view.put(key, changed, present == null ? 0 : present.deadlineMicros());
             return Result.of(changed.length);
         }
     }
@@ -230,8 +274,8 @@ public sealed interface Operation {
     /** Adds to a whole number, and keeps the key's deadline. A missing key counts as 0. The number is the new one. */
     record Add(byte[] key, long by) implements OnKey {
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(key, Numbers.LONG_CHARACTERS_MAX);
             Long number = present == null ? Long.valueOf(0) : Numbers.parse(present.bytes());
             if (number == null) {
                 return Result.of(Failure.NOT_A_NUMBER);
@@ -240,7 +284,7 @@ public sealed interface Operation {
             if (((number ^ sum) & (by ^ sum)) < 0) {
                 return Result.of(Failure.OUT_OF_RANGE);
             }
-            state.put(key, Numbers.text(sum), present == null ? 0 : present.deadlineMicros());
+            view.put(key, Numbers.text(sum), present == null ? 0 : present.deadlineMicros());
             return Result.of(sum);
         }
     }
@@ -250,8 +294,8 @@ public sealed interface Operation {
      */
     record AddDecimal(byte[] key, BigDecimal by) implements OnKey {
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(key);
             BigDecimal number = present == null ? BigDecimal.ZERO : Numbers.parseDecimal(present.bytes());
             if (number == null) {
                 return Result.of(Failure.NOT_A_DECIMAL);
@@ -260,7 +304,7 @@ public sealed interface Operation {
             if (sum == null) {
                 return Result.of(Failure.OUT_OF_RANGE);
             }
-            state.put(key, sum, present == null ? 0 : present.deadlineMicros());
+            view.put(key, sum, present == null ? 0 : present.deadlineMicros());
             return new Result(null, 0, sum);
         }
     }
@@ -284,12 +328,12 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = returnsValue || expected != null ? view.get(key) : view.find(key);
             if (present == null || (expected != null && !Arrays.equals(present.bytes(), expected))) {
                 return Result.of(false);
             }
-            state.delete(key);
+            view.delete(key);
             return new Result(null, 1, returnsValue ? present.bytes() : null);
         }
     }
@@ -302,8 +346,13 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            state.deleteAll();
+        public boolean deletesAll() {
+            return true;
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            view.deleteAll();
             return Result.of(true);
         }
     }
@@ -345,17 +394,17 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(key);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(key);
             if (present == null || (expected != null && !Arrays.equals(present.bytes(), expected))) {
                 return Result.of(false);
             }
-            long next = expiry.deadline(present.deadlineMicros(), state.times());
+            long next = expiry.deadline(present.deadlineMicros(), view.times());
             boolean removesNone = next == 0 && present.deadlineMicros() == 0;
             if (removesNone || !only.holds(present.deadlineMicros(), next)) {
                 return Result.of(false);
             }
-            state.put(key, present.bytes(), next);
+            view.put(key, present.bytes(), next);
             return Result.of(true);
         }
     }
@@ -384,18 +433,18 @@ public sealed interface Operation {
         }
 
         @Override
-        public Result apply(Evaluation state) {
-            StoredValue present = state.get(from);
+        public Result apply(KeyView view) {
+            StoredValue present = view.get(from);
             if (present == null) {
                 return moves ? Result.of(Failure.NO_SUCH_KEY) : Result.of(false);
             }
-            if (!replaces && state.get(to) != null) {
+            if (!replaces && view.find(to) != null) {
                 return Result.of(false);
             }
             if (!Arrays.equals(from, to)) {
-                state.put(to, present.bytes(), present.deadlineMicros());
+                view.put(to, present.bytes(), present.deadlineMicros());
                 if (moves) {
-                    state.delete(from);
+                    view.delete(from);
                 }
             }
             return Result.of(true);

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The result of an {@link Operation}, whose description says what {@code number} and {@code value} mean.
  *
- * @param failure why the operation changed nothing, or null. Other operations of the same write take effect
+ * @param failure why the operation changed nothing, or null.
  * @param number 1 or 0 for yes or no, a count, a length, a new number, or a time
  * @param value the bytes of a key, or null if there is none
  */
@@ -25,7 +25,7 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
         /** The new value would exceed the maximum size of values. */
         TOO_LARGE(5),
         /**
-         * The results of a transaction exceed {@link Transaction#resultBytesMax}, so none of its operations has taken
+         * The results of a command are larger than its sender has memory for, so none of its operations has taken
          * effect. This is its only result, and the number is the size that the results would have had.
          */
         RESULTS_TOO_LARGE(6);
@@ -52,15 +52,18 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
         }
     }
 
-    static Result of(Failure failure) {
+    /** Returns the result of an operation that has failed. */
+    public static Result of(Failure failure) {
         return new Result(failure, 0, null);
     }
 
-    static Result of(long number) {
+    /** Returns a result that is a number. */
+    public static Result of(long number) {
         return new Result(null, number, null);
     }
 
-    static Result of(boolean yes) {
+    /** Returns the number 1 or 0. */
+    public static Result of(boolean yes) {
         return of(yes ? 1 : 0);
     }
 }

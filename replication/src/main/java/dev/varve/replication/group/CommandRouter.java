@@ -2,8 +2,7 @@ package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.replication.messages.CommandCodec;
+import dev.varve.commands.Outcome;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -19,6 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -113,7 +113,7 @@ public final class CommandRouter {
         boolean leadsHere();
 
         /** Decides the command on this node. */
-        void decide(Command command, CommandCallback callback);
+        void decide(Command command, Consumer<Outcome> callback);
 
         /** Forwards the command to the leader. If this throws, nothing was sent. */
         void forward(String leader, Command command, int timeoutMillis, Arrival arrival);
@@ -124,7 +124,7 @@ public final class CommandRouter {
 
     /** Receives the outcome of a forwarded command, once. */
     public interface Arrival {
-        void answered(CommandCodec.Answer answer);
+        void answered(Outcome answer);
 
         /**
          * There is no answer.
@@ -135,11 +135,11 @@ public final class CommandRouter {
     }
 
     /** A command from its submission to its answer. */
-    private final class Routed implements CommandCallback, Arrival {
+    private final class Routed implements Consumer<Outcome>, Arrival {
 
         private Command command;
         private final long deadlineNanos;
-        private final CommandCallback callback;
+        private final Consumer<Outcome> callback;
         private final long sizeBytes;
 
         /**
@@ -156,7 +156,7 @@ public final class CommandRouter {
         /** Why the command may already have been applied, or null if it certainly was not. */
         private @Nullable StoreException ambiguity;
 
-        Routed(Command command, long deadlineNanos, CommandCallback callback) {
+        Routed(Command command, long deadlineNanos, Consumer<Outcome> callback) {
             this.command = command;
             this.deadlineNanos = deadlineNanos;
             this.callback = callback;
@@ -164,19 +164,16 @@ public final class CommandRouter {
         }
 
         @Override
-        public void committed(long revision, long[] counters) {
-            freeSlot(this);
-            callback.committed(revision, counters);
+        public void accept(Outcome outcome) {
+            if (outcome instanceof Outcome.Failed failed) {
+                failed(failed.failure());
+            } else {
+                freeSlot(this);
+                callback.accept(outcome);
+            }
         }
 
-        @Override
-        public void conditionFailed(int condition, long currentRevision) {
-            freeSlot(this);
-            callback.conditionFailed(condition, currentRevision);
-        }
-
-        @Override
-        public void failed(StoreException failure) {
+        private void failed(StoreException failure) {
             if (failure.outcomeUnknown() && command.request() != null) {
                 ambiguity = failure;
             }
@@ -192,22 +189,13 @@ public final class CommandRouter {
          */
         void end(StoreException reason) {
             freeSlot(this);
-            callback.failed(ambiguity == null ? reason : ambiguity);
+            callback.accept(new Outcome.Failed(ambiguity == null ? reason : ambiguity));
         }
 
         @Override
-        public void answered(CommandCodec.Answer answer) {
-            if (!arrived(this)) {
-                return;
-            }
-            switch (answer) {
-                case CommandCodec.Answer.Committed committed -> {
-                    command.setResults(committed.results());
-                    committed(committed.revision(), committed.counters());
-                }
-                case CommandCodec.Answer.ConditionFailed failed ->
-                    conditionFailed(failed.condition(), failed.currentRevision());
-                case CommandCodec.Answer.Failed failed -> failed(failed.failure());
+        public void answered(Outcome answer) {
+            if (arrived(this)) {
+                accept(answer);
             }
         }
 
@@ -237,7 +225,7 @@ public final class CommandRouter {
     }
 
     /** Submits a command; see {@link ServedStore#submit}. */
-    public void submit(Command command, long deadlineNanos, CommandCallback callback) {
+    public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         if (parked.get() == 0 && ways.leadsHere()) {
             ways.decide(command, new Routed(command, deadlineNanos, callback));
             return;
@@ -260,7 +248,7 @@ public final class CommandRouter {
             lock.unlock();
         }
         if (refusal != null) {
-            callback.failed(refusal);
+            callback.accept(new Outcome.Failed(refusal));
             return;
         }
         route();
@@ -466,7 +454,7 @@ public final class CommandRouter {
                             Kind.INVALID_ARGUMENT,
                             "the write cannot be sent to the leader: " + e + "; nothing was written",
                             e);
-            ways.later(() -> next.answered(new CommandCodec.Answer.Failed(failure)), 0);
+            ways.later(() -> next.answered(new Outcome.Failed(failure)), 0);
         }
     }
 

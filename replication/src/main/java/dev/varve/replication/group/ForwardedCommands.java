@@ -2,15 +2,11 @@ package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
+import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.transport.CallHandler;
-import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
@@ -82,7 +78,7 @@ public final class ForwardedCommands {
                 }
             }
             if (isEarly(next.command)) {
-                next.reply.answer(CommandCodec.encode(new CommandCodec.Answer.Failed(LeaderSequencer.notLeading())));
+                next.reply.answer(CommandCodec.encode(new Outcome.Failed(LeaderSequencer.notLeading())));
             } else {
                 decide(next.command, next.reply);
             }
@@ -94,28 +90,8 @@ public final class ForwardedCommands {
     }
 
     private void decide(Command command, CallHandler.Reply reply) {
-        decisions.decide(command.by(command.sender().unchecked()), new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                Transaction transaction = command.transaction();
-                List<Result> results = transaction == null ? List.of() : transaction.results();
-                // A repetition has no results. A failure would make the other node repeat it once more.
-                answer(new CommandCodec.Answer.Committed(revision, counters, results == null ? List.of() : results));
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                answer(new CommandCodec.Answer.ConditionFailed(condition, currentRevision));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                answer(new CommandCodec.Answer.Failed(failure));
-            }
-
-            private void answer(CommandCodec.Answer answer) {
-                reply.answer(CommandCodec.encode(answer));
-            }
-        });
+        decisions.decide(
+                command.by(command.sender().unchecked()),
+                outcome -> reply.answer(CommandCodec.encode(outcome, command)));
     }
 }

@@ -2,11 +2,12 @@ package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
+import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -94,40 +95,23 @@ public final class LeaderSequencer {
     }
 
     /**
-     * Decides a command with the sequencer of this node. A failed condition is an answer from the applied state, which
+     * Decides a command with the sequencer of this node. An answer without a write comes from the applied state, which
      * is out of date if another node leads by now. So it is given only after a ReadIndex round, and only if this node
      * still leads in the same term: such a round succeeds on any node.
      */
-    public void decide(Command command, CommandCallback callback) {
+    public void decide(Command command, Consumer<Outcome> callback) {
         long term = leadingTerm.getAsLong();
-        sequencer.submit(command, Durability.MAJORITY, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                if (revision == 0) { // As for a failed condition: nothing was written.
-                    ifLeading(() -> callback.committed(revision, counters));
-                } else {
-                    callback.committed(revision, counters);
-                }
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                ifLeading(() -> callback.conditionFailed(condition, currentRevision));
-            }
-
-            private void ifLeading(Runnable answer) {
-                rounds.await(ticker.nanos(), failure -> {
-                    if (failure == null && term != 0 && term == leadingTerm.getAsLong()) {
-                        answer.run();
-                    } else {
-                        callback.failed(notLeading());
-                    }
-                });
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                callback.failed(failure);
+        sequencer.submit(command, Durability.MAJORITY, outcome -> {
+            if (outcome instanceof Outcome.Failed
+                    || (outcome instanceof Outcome.Committed done && done.revision() > 0)) {
+                callback.accept(outcome);
+            } else {
+                rounds.await(
+                        ticker.nanos(),
+                        failure -> callback.accept(
+                                failure == null && term != 0 && term == leadingTerm.getAsLong()
+                                        ? outcome
+                                        : new Outcome.Failed(notLeading())));
             }
         });
     }

@@ -1,10 +1,12 @@
 package dev.varve.replication.group;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.SequencerStats;
-import dev.varve.commands.StateReader;
+import dev.varve.commands.StoredState;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.operations.ValueLimits;
@@ -60,6 +62,8 @@ public final class ReplicatedStore {
     private final WriteSequencer sequencer;
     private final ReadRounds rounds;
     private final ReadRounds leaseRounds;
+    private final ReadRounds timeRounds;
+    private final OverdueKeys overdue;
     private final LeaderSequencer decisions;
     private final CommandRouter router;
 
@@ -95,18 +99,20 @@ public final class ReplicatedStore {
         this.leader = leader;
         this.admission = admission;
         this.watch = watch;
+        this.overdue = OverdueKeys.ofMember(store);
         this.sequencer = new WriteSequencer(
-                StateReader.of(store, store.state().log().clock()::steadyMicros, users),
-                ReplicatedStore::refuse,
-                coldReads,
-                SequencerLimits.defaults());
+                new StoredState(store, users, overdue), ReplicatedStore::refuse, coldReads, SequencerLimits.defaults());
         this.rounds = rounds(false);
         this.leaseRounds = rounds(true);
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.router = new CommandRouter(
                 new Ways(), environment.ticker(), environment.random().nextLong());
+        TimeRounds time = new TimeRounds(
+                overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
+        this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
+        transport.handle(MessageIds.TIME, time::asked);
         transport.handle(
                 MessageIds.FORWARD, new ForwardedCommands(decisions, store::revision, transport::schedule)::asked);
     }
@@ -146,7 +152,7 @@ public final class ReplicatedStore {
         }
 
         @Override
-        public void decide(Command command, CommandCallback callback) {
+        public void decide(Command command, Consumer<Outcome> callback) {
             decisions.decide(command, callback);
         }
 
@@ -164,9 +170,9 @@ public final class ReplicatedStore {
                     to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
                         @Override
                         public void answered(byte[] answer) {
-                            CommandCodec.Answer decoded;
+                            Outcome decoded;
                             try {
-                                decoded = CommandCodec.decodeAnswer(answer);
+                                decoded = CommandCodec.decodeAnswer(answer, command);
                             } catch (IllegalArgumentException e) {
                                 arrival.lost(false, "its answer is malformed: " + e.getMessage());
                                 return;
@@ -218,12 +224,12 @@ public final class ReplicatedStore {
     }
 
     /** Submits a command; see {@link ServedStore#submit}. */
-    public void submit(Command command, long deadlineNanos, CommandCallback callback) {
+    public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         router.submit(command, deadlineNanos, callback);
     }
 
     /** Decides a command on this node. The command fails if this node does not lead. */
-    public void decide(Command command, CommandCallback callback) {
+    public void decide(Command command, Consumer<Outcome> callback) {
         decisions.decide(command, callback);
     }
 
@@ -234,6 +240,16 @@ public final class ReplicatedStore {
             case LEASE -> leaseRounds.await(deadlineNanos, callback);
             case LINEARIZABLE -> rounds.await(deadlineNanos, callback);
         }
+    }
+
+    /** Returns what hides overdue keys from readers. */
+    public OverdueKeys overdue() {
+        return overdue;
+    }
+
+    /** Waits until this node has applied the present time of the leader; see {@link ServedStore#awaitTime}. */
+    public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        timeRounds.await(deadlineNanos, callback);
     }
 
     /** Returns the statistics of this node's sequencer. */
@@ -247,5 +263,6 @@ public final class ReplicatedStore {
         router.close();
         rounds.close();
         leaseRounds.close();
+        timeRounds.close();
     }
 }

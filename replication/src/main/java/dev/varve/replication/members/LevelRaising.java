@@ -1,5 +1,6 @@
 package dev.varve.replication.members;
 
+import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
@@ -90,7 +91,7 @@ public final class LevelRaising {
                 public void answered(byte[] answer) {
                     StoreException failure = refusal(wanted, "node '" + leads + "'");
                     try {
-                        failure = CommandCodec.decodeAnswer(answer) instanceof CommandCodec.Answer.Failed failed
+                        failure = CommandCodec.decodeAnswer(answer) instanceof Outcome.Failed failed
                                 ? failed.failure()
                                 : null;
                     } finally {
@@ -111,8 +112,8 @@ public final class LevelRaising {
 
     private void asked(String from, byte[] body, CallHandler.Reply reply) {
         int wanted = new BodyReader(body).i32();
-        Consumer<@Nullable StoreException> callback = failure -> reply.answer(CommandCodec.encode(
-                failure == null ? new CommandCodec.Answer.Committed(0) : new CommandCodec.Answer.Failed(failure)));
+        Consumer<@Nullable StoreException> callback = failure -> reply.answer(
+                CommandCodec.encode(failure == null ? new Outcome.Committed(0) : new Outcome.Failed(failure)));
         if (Objects.equals(leader.get(), transport.identity().node())) {
             require(wanted, ASK_MILLIS, callback);
         } else {

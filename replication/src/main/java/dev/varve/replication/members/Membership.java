@@ -1,6 +1,7 @@
 package dev.varve.replication.members;
 
 import dev.varve.commands.CommandRights;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.BodyReader;
@@ -145,9 +146,7 @@ public final class Membership {
         public void answered(byte[] body) {
             try {
                 callback.accept(
-                        CommandCodec.decodeAnswer(body) instanceof CommandCodec.Answer.Failed failed
-                                ? failed.failure()
-                                : null);
+                        CommandCodec.decodeAnswer(body) instanceof Outcome.Failed failed ? failed.failure() : null);
             } catch (IllegalArgumentException e) {
                 failed(false, String.valueOf(e.getMessage()));
             }
@@ -172,10 +171,8 @@ public final class Membership {
                 change,
                 node.isEmpty() ? null : node,
                 sender,
-                failure -> reply.answer(CommandCodec.encode(
-                        failure == null
-                                ? new CommandCodec.Answer.Committed(0)
-                                : new CommandCodec.Answer.Failed(failure))));
+                failure -> reply.answer(
+                        CommandCodec.encode(failure == null ? new Outcome.Committed(0) : new Outcome.Failed(failure))));
     }
 
     private void changeHere(

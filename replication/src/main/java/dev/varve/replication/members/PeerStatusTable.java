@@ -273,6 +273,14 @@ public final class PeerStatusTable {
         return status == null ? OptionalInt.empty() : OptionalInt.of(status.newestMessage());
     }
 
+    /** Returns whether all other members can be reached, and have reported that they can read and allow a level. */
+    public boolean allRead(List<String> members, int level) {
+        List<PeerStatus> able = others(members).values().stream()
+                .filter(status -> status.level() >= level)
+                .toList();
+        return able.size() == members.size() - 1;
+    }
+
     /** Returns another node that reports that it leads and can be reached; null if there is none. */
     @Nullable
     public String leading() {

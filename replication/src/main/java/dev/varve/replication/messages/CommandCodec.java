@@ -1,19 +1,17 @@
 package dev.varve.replication.messages;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.commands.ComputedChange;
 import dev.varve.commands.Condition;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +34,8 @@ public final class CommandCodec {
     private static final int CONDITION_FAILED = 2;
     private static final int FAILED = 3;
 
+    private static final Command NO_OPERATIONS = new Write().command(Sender.SYSTEM);
+
     private CommandCodec() {}
 
     /**
@@ -45,39 +45,14 @@ public final class CommandCodec {
      */
     public record Forwarded(int timeoutMillis, Command command) {}
 
-    /** The outcome of a forwarded command. */
-    public sealed interface Answer {
-
-        /** The changes were made; see {@link CommandCallback#committed}. */
-        @SuppressWarnings("ArrayRecordComponent") // Never compared.
-        record Committed(long revision, long[] counters, List<Result> results) implements Answer {
-
-            /** The answer to a command without counters. */
-            public Committed(long revision) {
-                this(revision, CommandCallback.NO_COUNTERS);
-            }
-
-            /** The answer to a command that is no transaction. */
-            public Committed(long revision, long[] counters) {
-                this(revision, counters, List.of());
-            }
-        }
-
-        /**
-         * One of the command's conditions did not hold.
-         *
-         * @param condition the index of that condition
-         */
-        record ConditionFailed(int condition, long currentRevision) implements Answer {}
-
-        record Failed(StoreException failure) implements Answer {}
-    }
-
+    /** Encodes a command for the leader. */
     public static byte[] encode(Forwarded forwarded) {
-        List<Condition> conditions = forwarded.command().conditions();
-        List<Mutation> mutations = forwarded.command().effects().mutations();
-        BodyWriter out = new BodyWriter(
-                        Math.toIntExact(256 + forwarded.command().sizeBytes()))
+        Command command = forwarded.command();
+        List<Condition> conditions = command.conditions();
+        List<Mutation> mutations = command.deletesAll()
+                ? List.of(new Mutation.DeleteRange(KeyRange.all()))
+                : command.changes().mutations();
+        BodyWriter out = new BodyWriter(Math.toIntExact(256 + command.sizeBytes()))
                 .i32(forwarded.timeoutMillis())
                 .u16(conditions.size());
         for (Condition condition : conditions) {
@@ -88,12 +63,10 @@ public final class CommandCodec {
                     out.u8(REVISION_IS).shortBytes(is.key()).i64(is.revision());
                 case Condition.ValueIs is ->
                     out.u8(VALUE_IS).shortBytes(is.key()).longBytes(is.value());
-                case Condition.Added _ -> throw new IllegalArgumentException("the leader adds this condition itself");
             }
         }
-        List<ComputedChange> computed = forwarded.command().computed();
-        Transaction transaction = forwarded.command().transaction();
-        out.i32(mutations.size() + (transaction == null ? computed.size() : 1));
+        boolean transaction = command.onFailure() == Command.OnFailure.CONTINUE;
+        out.i32(mutations.size() + (transaction ? 1 : command.operations().size()));
         for (Mutation mutation : mutations) {
             switch (mutation) {
                 case Mutation.Put put -> out.u8(PUT).shortBytes(put.key()).longBytes(put.value());
@@ -106,34 +79,36 @@ public final class CommandCodec {
                 }
             }
         }
-        if (transaction != null) {
-            OperationCodec.write(out.u8(TRANSACTION), transaction.operations());
+        if (transaction) {
+            OperationCodec.write(out.u8(TRANSACTION), command.operations());
+        } else {
+            command.operations().forEach(operation -> change(out, operation));
         }
-        for (ComputedChange change : computed) {
-            switch (change) {
-                case ComputedChange.Involved _ -> {} // The operations name their keys.
-                case ComputedChange.Expire _ -> throw new IllegalArgumentException("only the leader ends keys");
-                case ComputedChange.Increment increment ->
-                    out.u8(INCREMENT).shortBytes(increment.key()).i64(increment.by());
-                case ComputedChange.ExpiringPut put ->
-                    out.u8(EXPIRING_PUT)
-                            .shortBytes(put.key())
-                            .longBytes(put.value())
-                            .i64(put.lifetimeMicros());
-            }
-        }
-        RequestId request = forwarded.command().request();
+        RequestId request = command.request();
         if (request == null) {
             out.u8(0);
         } else {
             out.u8(request.origin().number()).shortBytes(request.name()).shortBytes(request.mark());
         }
-        Sender sender = forwarded.command().sender();
+        Sender sender = command.sender();
         out.text(sender.user()).i64(sender.usersRevision()).i64(sender.secretId());
-        if (transaction != null) {
-            OperationCodec.writeWishes(out, transaction);
+        if (transaction) {
+            OperationCodec.writeWishes(out, command);
         }
         return out.bytes();
+    }
+
+    private static void change(BodyWriter out, Operation operation) {
+        switch (operation) {
+            case Operation.Add add -> out.u8(INCREMENT).shortBytes(add.key()).i64(add.by());
+            case Operation.Set set
+            when set.isExpiringPut() ->
+                out.u8(EXPIRING_PUT)
+                        .shortBytes(set.key())
+                        .longBytes(set.value())
+                        .i64(set.expiry().micros());
+            default -> throw new IllegalArgumentException("nodes send this operation only in a transaction");
+        }
     }
 
     /**
@@ -144,42 +119,50 @@ public final class CommandCodec {
     public static Forwarded decode(byte[] body) {
         BodyReader in = new BodyReader(body);
         int timeoutMillis = in.i32();
-        List<Condition> conditions = new ArrayList<>();
+        Write write = new Write();
         for (int left = in.u16(); left > 0; left--) {
             int kind = in.u8();
             byte[] key = in.shortBytes();
-            conditions.add(
-                    switch (kind) {
-                        case EXISTS -> new Condition.Exists(key);
-                        case ABSENT -> new Condition.Absent(key);
-                        case REVISION_IS -> new Condition.RevisionIs(key, in.i64());
-                        case VALUE_IS -> new Condition.ValueIs(key, in.longBytes());
-                        default -> throw new IllegalArgumentException("unknown kind of condition: " + kind);
-                    });
+            switch (kind) {
+                case EXISTS -> write.ifExists(key);
+                case ABSENT -> write.ifAbsent(key);
+                case REVISION_IS -> write.ifRevision(key, in.i64());
+                case VALUE_IS -> write.ifValue(key, in.longBytes());
+                default -> throw new IllegalArgumentException("unknown kind of condition: " + kind);
+            }
         }
-        WriteBatch effects = new WriteBatch();
-        List<ComputedChange> computed = new ArrayList<>();
-        List<Operation> operations = null;
+        List<Operation> transaction = null;
         for (int left = in.i32(); left > 0; left--) {
             int kind = in.u8();
             switch (kind) {
-                case PUT -> effects.put(in.shortBytes(), in.longBytes());
-                case DELETE -> effects.delete(in.shortBytes());
-                case DELETE_RANGE -> effects.deleteRange(new KeyRange(bound(in), bound(in)));
-                case INCREMENT -> computed.add(new ComputedChange.Increment(in.shortBytes(), in.i64()));
-                case EXPIRING_PUT ->
-                    computed.add(new ComputedChange.ExpiringPut(in.shortBytes(), in.longBytes(), in.i64()));
-                case TRANSACTION -> operations = OperationCodec.readOperations(in);
+                case PUT -> write.put(in.shortBytes(), in.longBytes());
+                case DELETE -> write.delete(in.shortBytes());
+                case DELETE_RANGE -> write.deleteRange(new KeyRange(bound(in), bound(in)));
+                case INCREMENT -> write.increment(in.shortBytes(), in.i64());
+                case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
+                case TRANSACTION -> transaction = OperationCodec.readOperations(in);
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }
         RequestId request = request(in);
         Sender sender = new Sender(in.textOr(Sender.ANONYMOUS.user()), in.i64Or(0), in.i64Or(0));
-        if (operations != null) {
-            computed.addAll(Command.transact(List.of(), OperationCodec.readWishes(in, operations))
-                    .computed());
+        if (transaction != null) {
+            OperationCodec.readWishes(in, transaction, write);
         }
-        return new Forwarded(timeoutMillis, new Command(conditions, effects, computed, request, sender, null));
+        Command sent = write.command(sender);
+        // The only plain change of a transaction repeats, for older nodes, that an operation deletes all keys.
+        WriteBatch changes = transaction == null ? sent.changes() : new WriteBatch();
+        return new Forwarded(
+                timeoutMillis,
+                new Command(
+                        sent.conditions(),
+                        changes,
+                        sent.operations(),
+                        sent.onFailure(),
+                        sent.resultBytesMax(),
+                        request,
+                        sender,
+                        null));
     }
 
     private static @Nullable RequestId request(BodyReader in) {
@@ -205,48 +188,60 @@ public final class CommandCodec {
         return in.u8() == 0 ? null : in.longBytes();
     }
 
-    public static byte[] encode(Answer answer) {
+    /** Encodes the outcome of a request without operations. */
+    public static byte[] encode(Outcome outcome) {
+        return encode(outcome, NO_OPERATIONS);
+    }
+
+    /** Encodes the outcome of a command. Counters stand for the results, unless it is a transaction. */
+    public static byte[] encode(Outcome outcome, Command command) {
         BodyWriter out = new BodyWriter(64);
-        switch (answer) {
-            case Answer.Committed committed -> {
+        switch (outcome) {
+            case Outcome.Committed committed -> {
                 out.u8(COMMITTED).i64(committed.revision());
-                boolean hasResults = !committed.results().isEmpty();
-                if (committed.counters().length > 0 || hasResults) {
-                    out.i32(committed.counters().length);
-                    for (long counter : committed.counters()) {
+                long[] counters = command.counters(committed.results());
+                if (counters.length > 0) {
+                    out.i32(counters.length);
+                    for (long counter : counters) {
                         out.i64(counter);
                     }
-                }
-                if (hasResults) {
-                    OperationCodec.writeResults(out, committed.results());
+                } else if (command.onFailure() == Command.OnFailure.CONTINUE
+                        && !committed.results().isEmpty()) {
+                    OperationCodec.writeResults(out.i32(0), committed.results());
                 }
             }
-            case Answer.ConditionFailed failed ->
-                out.u8(CONDITION_FAILED).u16(failed.condition()).i64(failed.currentRevision());
-            case Answer.Failed failed ->
+            case Outcome.ConditionFailed failed ->
+                out.u8(CONDITION_FAILED).u16(failed.condition()).i64(failed.keyRevision());
+            case Outcome.Failed failed ->
                 out.u8(FAILED)
-                        .text(failed.failure().kind().name())
+                        .text(WireNames.FAILURES.name(failed.failure().kind()))
                         .text(String.valueOf(failed.failure().getMessage()));
         }
         return out.bytes();
     }
 
+    /** Decodes the outcome of a request without operations; see {@link #decodeAnswer(byte[], Command)}. */
+    public static Outcome decodeAnswer(byte[] body) {
+        return decodeAnswer(body, NO_OPERATIONS);
+    }
+
     /**
-     * Decodes the answer to a forwarded command.
+     * Decodes the outcome of a forwarded command.
      *
-     * @throws IllegalArgumentException if the bytes are not an answer
+     * @throws IllegalArgumentException if the bytes are not an outcome
      */
-    public static Answer decodeAnswer(byte[] body) {
+    public static Outcome decodeAnswer(byte[] body, Command command) {
         BodyReader in = new BodyReader(body);
         int kind = in.u8();
         return switch (kind) {
-            case COMMITTED ->
-                new Answer.Committed(
-                        in.i64(),
-                        in.i64sOr(CommandCallback.NO_COUNTERS),
-                        in.hasMore() ? OperationCodec.readResults(in) : List.of());
-            case CONDITION_FAILED -> new Answer.ConditionFailed(in.u16(), in.i64());
-            case FAILED -> new Answer.Failed(new StoreException(StoreException.Kind.valueOf(in.text()), in.text()));
+            case COMMITTED -> {
+                long revision = in.i64();
+                long[] counters = in.i64sOr(new long[0]);
+                yield new Outcome.Committed(
+                        revision, in.hasMore() ? OperationCodec.readResults(in) : command.results(counters));
+            }
+            case CONDITION_FAILED -> new Outcome.ConditionFailed(in.u16(), in.i64());
+            case FAILED -> new Outcome.Failed(new StoreException(WireNames.FAILURES.constant(in.text()), in.text()));
             default -> throw new IllegalArgumentException("unknown kind of answer: " + kind);
         };
     }

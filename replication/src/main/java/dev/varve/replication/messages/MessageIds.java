@@ -46,8 +46,11 @@ public final class MessageIds {
     /** Asks a node when some secrets were last used there. */
     public static final int SECRET_USES = 85;
 
+    /** Asks the leader to log up to which time deadlines have passed. */
+    public static final int TIME = 86;
+
     /** The highest of these numbers, which a node reports in its status. */
-    public static final int NEWEST = SECRET_USES;
+    public static final int NEWEST = TIME;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -1,9 +1,10 @@
 package dev.varve.replication.messages;
 
+import dev.varve.commands.Command;
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -38,7 +39,7 @@ final class OperationCodec {
                 case Operation.Set set -> {
                     out.u8(SET).shortBytes(set.key()).longBytes(set.value());
                     expiry(out, set.expiry());
-                    optional(out.text(set.only().name()), set.expected());
+                    optional(out.text(WireNames.SETS.name(set.only())), set.expected());
                     out.u8(set.returnsOld() ? 1 : 0);
                 }
                 case Operation.SetAllIfAbsent set -> {
@@ -61,7 +62,7 @@ final class OperationCodec {
                 case Operation.DeleteAll _ -> out.u8(DELETE_ALL);
                 case Operation.Expire expire -> {
                     expiry(out.u8(EXPIRE).shortBytes(expire.key()), expire.expiry());
-                    optional(out.text(expire.only().name()), expire.expected());
+                    optional(out.text(WireNames.DEADLINES.name(expire.only())), expire.expected());
                 }
                 case Operation.Copy copy ->
                     out.u8(COPY)
@@ -69,6 +70,7 @@ final class OperationCodec {
                             .shortBytes(copy.to())
                             .u8(copy.moves() ? 1 : 0)
                             .u8(copy.replaces() ? 1 : 0);
+                default -> throw new IllegalArgumentException("nodes do not send this operation: " + operation);
             }
         }
     }
@@ -85,7 +87,7 @@ final class OperationCodec {
                                     in.shortBytes(),
                                     in.longBytes(),
                                     expiry(in),
-                                    Operation.Set.Only.valueOf(in.text()),
+                                    WireNames.SETS.constant(in.text()),
                                     optional(in),
                                     in.u8() != 0);
                         case SET_ALL_IF_ABSENT -> setAllIfAbsent(in);
@@ -97,10 +99,7 @@ final class OperationCodec {
                         case DELETE_ALL -> new Operation.DeleteAll();
                         case EXPIRE ->
                             new Operation.Expire(
-                                    in.shortBytes(),
-                                    expiry(in),
-                                    Operation.Expire.Deadlines.valueOf(in.text()),
-                                    optional(in));
+                                    in.shortBytes(), expiry(in), WireNames.DEADLINES.constant(in.text()), optional(in));
                         case COPY -> new Operation.Copy(in.shortBytes(), in.shortBytes(), in.u8() != 0, in.u8() != 0);
                         default -> throw new IllegalArgumentException("unknown kind of operation: " + kind);
                     });
@@ -112,26 +111,24 @@ final class OperationCodec {
      * Writes what a transaction's sender wants of its results. This ends the message, so older nodes ignore it, and
      * return all values.
      */
-    static void writeWishes(BodyWriter out, Transaction transaction) {
+    static void writeWishes(BodyWriter out, Command command) {
         BitSet withoutValue = new BitSet();
-        List<Operation> operations = transaction.operations();
+        List<Operation> operations = command.operations();
         for (int i = 0; i < operations.size(); i++) {
             withoutValue.set(i, !operations.get(i).returnsValue());
         }
-        out.i32(transaction.resultBytesMax()).longBytes(withoutValue.toByteArray());
+        out.i32(command.resultBytesMax()).longBytes(withoutValue.toByteArray());
     }
 
-    /** Creates the transaction of some operations, with what {@link #writeWishes} has written, if it has. */
-    static Transaction readWishes(BodyReader in, List<Operation> operations) {
-        if (!in.hasMore()) {
-            return new Transaction(operations);
-        }
-        int resultBytesMax = in.i32();
-        BitSet withoutValue = BitSet.valueOf(in.longBytes());
-        List<Operation> wished = new ArrayList<>(operations.size());
+    /** Adds operations to a write, with what {@link #writeWishes} has written, if it has. */
+    static void readWishes(BodyReader in, List<Operation> operations, Write write) {
+        boolean given = in.hasMore();
+        write.continueOnFailure(given ? in.i32() : Integer.MAX_VALUE);
+        BitSet withoutValue = given ? BitSet.valueOf(in.longBytes()) : new BitSet();
+        int index = 0;
         for (Operation operation : operations) {
-            boolean returnsValue = !withoutValue.get(wished.size());
-            wished.add(
+            boolean returnsValue = !withoutValue.get(index++);
+            write.add(
                     switch (operation) {
                         case Operation.Get get -> new Operation.Get(get.key(), returnsValue);
                         case Operation.Delete delete ->
@@ -139,7 +136,6 @@ final class OperationCodec {
                         default -> operation;
                     });
         }
-        return new Transaction(wished, resultBytesMax);
     }
 
     private static Operation setAllIfAbsent(BodyReader in) {
@@ -159,11 +155,11 @@ final class OperationCodec {
     }
 
     private static void expiry(BodyWriter out, Expiry expiry) {
-        out.text(expiry.kind().name()).i64(expiry.micros());
+        out.text(WireNames.EXPIRIES.name(expiry.kind())).i64(expiry.micros());
     }
 
     private static Expiry expiry(BodyReader in) {
-        return new Expiry(Expiry.Kind.valueOf(in.text()), in.i64());
+        return new Expiry(WireNames.EXPIRIES.constant(in.text()), in.i64());
     }
 
     private static void optional(BodyWriter out, byte @Nullable [] bytes) {

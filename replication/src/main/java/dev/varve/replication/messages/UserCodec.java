@@ -101,7 +101,7 @@ public final class UserCodec {
         BodyWriter out = new BodyWriter(64);
         StoreException failure = outcome.failure();
         if (failure != null) {
-            out.u8(FAILED).text(failure.kind().name()).text(String.valueOf(failure.getMessage()));
+            out.u8(FAILED).text(WireNames.FAILURES.name(failure.kind())).text(String.valueOf(failure.getMessage()));
         } else if (outcome.refusal() != null) {
             out.u8(REFUSED).u8(outcome.refusal().number()).text(outcome.message());
         } else {
@@ -128,7 +128,7 @@ public final class UserCodec {
                 yield UserOutcome.changed(revision, row.length == 0 ? null : UserRow.decode(key, row, revision));
             }
             case REFUSED -> UserOutcome.refused(Refusal.of(in.u8()), in.text());
-            case FAILED -> UserOutcome.failed(new StoreException(StoreException.Kind.valueOf(in.text()), in.text()));
+            case FAILED -> UserOutcome.failed(new StoreException(WireNames.FAILURES.constant(in.text()), in.text()));
             default -> throw new IllegalArgumentException("unknown outcome of a user change: " + kind);
         };
     }

@@ -1,9 +1,11 @@
 package dev.varve.replication.node;
 
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.ExpiryLevel;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
@@ -73,6 +75,7 @@ final class ClusterMembers {
     private final Membership membership;
     private final LevelRaising levels;
     private final LeaderTime time;
+    private final ExpiryLevel expiryLevel;
     private final ScanCursors cursors;
 
     /** The address of this node's HTTP port; empty until it is known. */
@@ -135,10 +138,12 @@ final class ClusterMembers {
                 options.profile().maxLevel(),
                 this::leader,
                 this::raise);
+        this.expiryLevel = new ExpiryLevel(replica, known, statuses, levels, options.profile(), blocking);
     }
 
     /** Starts to ask the other members, and to join them if this node is none. */
-    void start() {
+    void start(OverdueKeys overdue) {
+        expiryLevel.start(transport, overdue);
         addresses.start();
         joining.start();
         statuses.start();
@@ -373,6 +378,7 @@ final class ClusterMembers {
         addresses.close();
         statuses.close();
         time.close();
+        expiryLevel.close();
         leaderTransfer.close();
     }
 }

@@ -1,11 +1,12 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.Consistency;
 import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.group.ReplicatedStore;
 import dev.varve.replication.members.AppliedQuestions;
@@ -162,7 +163,7 @@ final class ClusterNode implements ServedStore {
             events.begin();
             book.keepFresh(coldReads, transport::schedule);
             sender.start();
-            members.start();
+            members.start(replicated.overdue());
             snapshots.start();
             repair.start();
         } catch (RuntimeException | Error e) { // A retry needs the port and the store.
@@ -370,7 +371,7 @@ final class ClusterNode implements ServedStore {
     }
 
     @Override
-    public void submit(Command command, Durability durability, long deadlineNanos, CommandCallback callback) {
+    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         if (commandLevel.isReached(command)) {
             replicated.submit(command, deadlineNanos, callback);
         } else {
@@ -387,6 +388,16 @@ final class ClusterNode implements ServedStore {
     @Override
     public SequencerStats sequencerStats() {
         return replicated.sequencerStats();
+    }
+
+    @Override
+    public OverdueKeys overdue() {
+        return replicated.overdue();
+    }
+
+    @Override
+    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        replicated.awaitTime(deadlineNanos, callback);
     }
 
     @Override

@@ -2,7 +2,7 @@ package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CommandLevel {
 
-    private record Waiting(Command command, long deadlineNanos, CommandCallback callback, Runnable submit) {}
+    private record Waiting(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {}
 
     /** Raises the level; see {@link ServedStore#requireLevel}. */
     @FunctionalInterface
@@ -57,7 +57,7 @@ final class CommandLevel {
     }
 
     /** Submits a command once the cluster has the level. Fails it if some node cannot read the level. */
-    void await(Command command, long deadlineNanos, CommandCallback callback, Runnable submit) {
+    void await(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {
         Waiting added = new Waiting(command, deadlineNanos, callback, submit);
         boolean first;
         boolean waits;
@@ -80,7 +80,7 @@ final class CommandLevel {
     /** Returns whether a waiting command names a key of this one. */
     @GuardedBy("this")
     private boolean isBehind(Command command) {
-        if (removers > 0 || (command.deletesRanges() && !waiting.isEmpty())) {
+        if (removers > 0 || (!command.ranges().isEmpty() && !waiting.isEmpty())) {
             return true;
         }
         for (byte[] key : command.keys()) {
@@ -94,7 +94,7 @@ final class CommandLevel {
     @GuardedBy("this")
     private void count(Command command, int by) {
         command.keys().forEach(key -> keys.merge(key, by, (a, b) -> a + b == 0 ? null : a + b));
-        removers += command.deletesRanges() ? by : 0;
+        removers += command.ranges().isEmpty() ? 0 : by;
     }
 
     private void raise(Waiting first) {
@@ -109,7 +109,7 @@ final class CommandLevel {
             if (needs <= level.getAsInt() || (failure == null && needs <= wanted)) {
                 next.submit.run();
             } else if (failure != null && needs >= wanted) {
-                next.callback.failed(failure);
+                next.callback.accept(new Outcome.Failed(failure));
             } else {
                 raise(next);
                 return;

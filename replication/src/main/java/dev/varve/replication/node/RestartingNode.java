@@ -2,10 +2,11 @@ package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
-import dev.varve.replication.group.Consistency;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -321,13 +322,23 @@ public final class RestartingNode implements ServedStore {
     }
 
     @Override
-    public void submit(Command command, Durability durability, long deadlineNanos, CommandCallback callback) {
+    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         StoreException refusal = unusable();
         if (refusal == null) {
             node.submit(command, durability, deadlineNanos, callback);
         } else {
-            callback.failed(refusal);
+            callback.accept(new Outcome.Failed(refusal));
         }
+    }
+
+    @Override
+    public OverdueKeys overdue() {
+        return node.overdue();
+    }
+
+    @Override
+    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        ifUsable(callback, () -> node.awaitTime(micros, deadlineNanos, callback));
     }
 
     @Override

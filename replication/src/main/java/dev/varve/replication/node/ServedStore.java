@@ -1,10 +1,12 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
-import dev.varve.replication.group.Consistency;
+import dev.varve.commands.operations.Times;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -39,7 +41,7 @@ public interface ServedStore extends AutoCloseable {
      *     command fails as {@link StoreException.Kind#NO_LEADER}, and nothing was written
      * @param callback receives the outcome once, perhaps before this call returns; must not block
      */
-    void submit(Command command, Durability durability, long deadlineNanos, CommandCallback callback);
+    void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback);
 
     /** Returns whether the store is new enough already, so that no other node must be asked. */
     boolean isCurrent(Consistency consistency);
@@ -50,6 +52,17 @@ public interface ServedStore extends AutoCloseable {
      * @param callback receives null once it is, or why it was not before the deadline; must not block
      */
     void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /** Returns what hides overdue keys in the current store. It may be replaced later, so callers must not keep it. */
+    OverdueKeys overdue();
+
+    /**
+     * Waits until the store says that the deadlines up to a time have passed, as far as they have by the leader's
+     * clock.
+     *
+     * @param callback receives null once it does, or why it did not before the deadline; must not block
+     */
+    void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback);
 
     /**
      * Changes the members or the leader of the cluster, whichever node decides that. Never blocks.
@@ -86,6 +99,11 @@ public interface ServedStore extends AutoCloseable {
      */
     default long timeMicros() {
         return store().state().log().clock().micros();
+    }
+
+    /** Returns the time of this node by both of its clocks. */
+    default Times times() {
+        return new Times(timeMicros(), store().state().environment().wallMicros());
     }
 
     /** Returns the time on the ticker, by which deadlines are measured. */

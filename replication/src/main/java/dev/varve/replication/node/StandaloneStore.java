@@ -1,11 +1,12 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Consistency;
 import dev.varve.commands.LocalSequencer;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
-import dev.varve.replication.group.Consistency;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.LevelRaising;
 import dev.varve.replication.members.MemberChange;
@@ -76,10 +77,10 @@ public final class StandaloneStore implements ServedStore {
     }
 
     @Override
-    public void submit(Command command, Durability durability, long deadlineNanos, CommandCallback callback) {
+    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         int level = command.level();
         if (level > profile.maxLevel() && level > store.state().clusterLevel()) {
-            callback.failed(forbidden(level));
+            callback.accept(new Outcome.Failed(forbidden(level)));
         } else {
             sequencer.submit(command, durability, callback);
         }
@@ -87,6 +88,16 @@ public final class StandaloneStore implements ServedStore {
 
     private StoreException forbidden(int level) {
         return LevelRaising.forbidden(level, "the server", profile.maxLevel());
+    }
+
+    @Override
+    public OverdueKeys overdue() {
+        return sequencer.overdue();
+    }
+
+    @Override
+    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        sequencer.passTime(micros, () -> callback.accept(null));
     }
 
     @Override

@@ -1,10 +1,10 @@
 package dev.varve.replication.users;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.Consistency;
 import dev.varve.replication.group.ReplicatedStore;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;

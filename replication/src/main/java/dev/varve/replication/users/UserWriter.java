@@ -2,8 +2,8 @@ package dev.varve.replication.users;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
 import dev.varve.commands.CommandRights;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class UserWriter {
 
     private final Users users;
-    private final BiConsumer<Command, CommandCallback> sequencer;
+    private final BiConsumer<Command, Consumer<Outcome>> sequencer;
 
     @GuardedBy("this")
     private final Deque<Change> waiting = new ArrayDeque<>();
@@ -36,7 +36,7 @@ public final class UserWriter {
     private boolean busy;
 
     /** @param sequencer decides commands on this node */
-    public UserWriter(Users users, BiConsumer<Command, CommandCallback> sequencer) {
+    public UserWriter(Users users, BiConsumer<Command, Consumer<Outcome>> sequencer) {
         this.users = users;
         this.sequencer = sequencer;
     }
@@ -76,7 +76,7 @@ public final class UserWriter {
         }
     }
 
-    private final class Change implements CommandCallback {
+    private final class Change {
 
         private final UserChange change;
         private final Sender sender;
@@ -110,23 +110,18 @@ public final class UserWriter {
                 end(UserOutcome.refused(made.refusal(), made.message()));
             } else {
                 Sender checked = new Sender(sender.user(), table.revision(), sender.secretId());
-                sequencer.accept(Command.changeUsers(made::addTo, checked), this);
+                sequencer.accept(Command.changeUsers(made::addTo, checked), this::ended);
             }
         }
 
-        @Override
-        public void committed(long revision, long[] counters) {
-            end(Objects.requireNonNull(decision).madeAt(revision));
-        }
-
-        @Override
-        public void conditionFailed(int condition, long currentRevision) {
-            throw new IllegalStateException("a change of users has no conditions");
-        }
-
-        @Override
-        public void failed(StoreException failure) {
-            end(UserOutcome.failed(failure));
+        private void ended(Outcome outcome) {
+            switch (outcome) {
+                case Outcome.Committed done ->
+                    end(Objects.requireNonNull(decision).madeAt(done.revision()));
+                case Outcome.Failed failed -> end(UserOutcome.failed(failed.failure()));
+                case Outcome.ConditionFailed _ ->
+                    throw new IllegalStateException("a change of users has no conditions");
+            }
         }
 
         private void end(UserOutcome outcome) {

@@ -4,15 +4,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.replication.messages.CommandCodec;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +29,7 @@ class CommandRouterTest {
     private boolean refuses;
 
     private long now;
-    private final List<CommandCallback> decidedHere = new ArrayList<>();
+    private final List<Consumer<Outcome>> decidedHere = new ArrayList<>();
 
     /** Where commands were sent, with the key of each, and whom to tell. */
     private final List<String> sent = new ArrayList<>();
@@ -52,10 +54,10 @@ class CommandRouterTest {
         }
 
         @Override
-        public void decide(Command command, CommandCallback callback) {
+        public void decide(Command command, Consumer<Outcome> callback) {
             decidedHere.add(callback);
             if (refuses) {
-                callback.failed(new StoreException(Kind.NO_LEADER, "the term is over"));
+                callback.accept(new Outcome.Failed(new StoreException(Kind.NO_LEADER, "the term is over")));
                 runDelayed(); // It took so long that the next attempt comes meanwhile.
             }
         }
@@ -63,7 +65,7 @@ class CommandRouterTest {
         @Override
         public void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
             CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command));
-            sent.add(to + " " + new String(key(command.effects().mutations().getFirst()), UTF_8));
+            sent.add(to + " " + new String(key(command.changes().mutations().getFirst()), UTF_8));
             names.add(command.request());
             arrivals.add(arrival);
         }
@@ -79,20 +81,17 @@ class CommandRouterTest {
     }
 
     private void submit(String name) {
-        router.submit(Command.put(name.getBytes(UTF_8), new byte[1]), DEADLINE, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                told.add(name + " " + revision);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                told.add(name + " condition failed");
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                told.add(name + " " + failure.kind());
+        router.submit(Commands.put(name.getBytes(UTF_8), new byte[1]), DEADLINE, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long revision, var _) -> {
+                    told.add(name + " " + revision);
+                }
+                case Outcome.ConditionFailed _ -> {
+                    told.add(name + " condition failed");
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    told.add(name + " " + failure.kind());
+                }
             }
         });
     }
@@ -103,15 +102,15 @@ class CommandRouterTest {
         due.forEach(Runnable::run);
     }
 
-    private static CommandCodec.Answer notLeading() {
-        return new CommandCodec.Answer.Failed(new StoreException(Kind.NO_LEADER, "not I"));
+    private static Outcome notLeading() {
+        return new Outcome.Failed(new StoreException(Kind.NO_LEADER, "not I"));
     }
 
     @Test
     void aLeaderDecidesItself() {
         leadsHere = true;
         submit("a");
-        decidedHere.getFirst().committed(3, CommandCallback.NO_COUNTERS);
+        decidedHere.getFirst().accept(new Outcome.Committed(3));
 
         assertThat(told).containsExactly("a 3");
         assertThat(sent).isEmpty();
@@ -121,7 +120,7 @@ class CommandRouterTest {
     void anyOtherNodeForwardsInOneHop() {
         leader = "n1";
         submit("a");
-        arrivals.getFirst().answered(new CommandCodec.Answer.Committed(3));
+        arrivals.getFirst().answered(new Outcome.Committed(3));
 
         assertThat(sent).containsExactly("n1 a");
         assertThat(told).containsExactly("a 3");
@@ -161,7 +160,7 @@ class CommandRouterTest {
         submit("a");
         leadsHere = true;
         router.leaderChanged();
-        decidedHere.getFirst().failed(new StoreException(Kind.NO_LEADER, "no longer"));
+        decidedHere.getFirst().accept(new Outcome.Failed(new StoreException(Kind.NO_LEADER, "no longer")));
         leadsHere = false;
         leader = "n2";
         runDelayed();
@@ -222,7 +221,7 @@ class CommandRouterTest {
         arrivals.getFirst().lost(false, "the connection was closed");
         leader = "n2";
         runDelayed();
-        arrivals.get(1).answered(new CommandCodec.Answer.Committed(3));
+        arrivals.get(1).answered(new Outcome.Committed(3));
 
         assertThat(sent).containsExactly("n1 a", "n2 a", "n2 b");
         assertThat(names.get(1)).isNotNull().usingRecursiveComparison().isEqualTo(names.get(0));
@@ -238,7 +237,7 @@ class CommandRouterTest {
         arrivals.getFirst().lost(false, "the connection was closed");
         leader = "n2";
         runDelayed();
-        arrivals.get(1).answered(new CommandCodec.Answer.Failed(new StoreException(Kind.DISK_FULL, "no space")));
+        arrivals.get(1).answered(new Outcome.Failed(new StoreException(Kind.DISK_FULL, "no space")));
         submit("b");
 
         assertThat(told).containsExactly("a OUTCOME_UNKNOWN");
@@ -249,10 +248,9 @@ class CommandRouterTest {
     void whatALeaderLeavesUndecidedIsSentAgainAsWell() {
         leader = "n1";
         submit("a");
-        arrivals.getFirst()
-                .answered(new CommandCodec.Answer.Failed(new StoreException(Kind.OUTCOME_UNKNOWN, "the term ended")));
+        arrivals.getFirst().answered(new Outcome.Failed(new StoreException(Kind.OUTCOME_UNKNOWN, "the term ended")));
         runDelayed();
-        arrivals.get(1).answered(new CommandCodec.Answer.Committed(3));
+        arrivals.get(1).answered(new Outcome.Committed(3));
 
         assertThat(told).containsExactly("a 3");
     }
@@ -263,7 +261,7 @@ class CommandRouterTest {
         submit("a");
         arrivals.getFirst().lost(false, "the connection was closed");
         runDelayed();
-        arrivals.get(1).answered(new CommandCodec.Answer.Failed(new StoreException(Kind.OVERLOADED, "too much")));
+        arrivals.get(1).answered(new Outcome.Failed(new StoreException(Kind.OVERLOADED, "too much")));
         now = DEADLINE;
         runDelayed();
 
@@ -274,7 +272,7 @@ class CommandRouterTest {
     void aCommandWithoutANameWhoseOutcomeIsUnknownIsNotDecidedAgain() {
         leadsHere = true;
         submit("a");
-        decidedHere.getFirst().failed(new StoreException(Kind.OUTCOME_UNKNOWN, "the term ended"));
+        decidedHere.getFirst().accept(new Outcome.Failed(new StoreException(Kind.OUTCOME_UNKNOWN, "the term ended")));
         runDelayed();
 
         assertThat(told).containsExactly("a " + Kind.OUTCOME_UNKNOWN);
@@ -287,10 +285,10 @@ class CommandRouterTest {
         submit("a");
         leader = "n2";
         router.giveUpForwardedTo("n1");
-        arrivals.getFirst().answered(new CommandCodec.Answer.Committed(3));
+        arrivals.getFirst().answered(new Outcome.Committed(3));
         assertThat(told).isEmpty();
         runDelayed();
-        arrivals.get(1).answered(new CommandCodec.Answer.Committed(4));
+        arrivals.get(1).answered(new Outcome.Committed(4));
 
         assertThat(sent).containsExactly("n1 a", "n2 a");
         assertThat(told).containsExactly("a 4");

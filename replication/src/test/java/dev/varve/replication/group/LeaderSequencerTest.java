@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerLimits;
-import dev.varve.commands.StateReader;
+import dev.varve.commands.StoredState;
+import dev.varve.commands.Write;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Unbounded;
 import dev.varve.replication.raft.ReplicaNode;
@@ -41,7 +44,8 @@ class LeaderSequencerTest {
     private final List<ReplicaNode.EntryCallback> proposed = new ArrayList<>();
     private final LeaderSequencer decisions = new LeaderSequencer(
             new WriteSequencer(
-                    StateReader.of(store, () -> 0, new Users(store.state(), () -> 0, Runnable::run)),
+                    new StoredState(
+                            store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store)),
                     (batch, note, durability, callback) -> store.writer().prepare(batch, durability, callback),
                     Runnable::run,
                     SequencerLimits.defaults()),
@@ -66,24 +70,21 @@ class LeaderSequencerTest {
     }
 
     private void deleteWhatIsNotThere() {
-        decide(Command.deleteExisting("k".getBytes(UTF_8)));
+        decide(Commands.of(new Write().ifExists("k".getBytes(UTF_8)).delete("k".getBytes(UTF_8))));
     }
 
     private void decide(Command command) {
-        decisions.decide(command, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                told.add("revision " + revision);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                told.add("condition failed");
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                told.add(failure.kind().toString());
+        decisions.decide(command, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long revision, var _) -> {
+                    told.add("revision " + revision);
+                }
+                case Outcome.ConditionFailed _ -> {
+                    told.add("condition failed");
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    told.add(failure.kind().toString());
+                }
             }
         });
     }
@@ -113,7 +114,7 @@ class LeaderSequencerTest {
 
     @Test
     void aTermThatGoesOnIsDecidedInWhenItsWritesHaveEnded() {
-        decide(Command.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
+        decide(Commands.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
         decisions.end();
         deleteWhatIsNotThere();
         decisions.begin(leadingTerm, () -> told.add("begun again"));
@@ -127,7 +128,7 @@ class LeaderSequencerTest {
 
     @Test
     void aTermThatHasEndedMeanwhileIsNotDecidedIn() {
-        decide(Command.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
+        decide(Commands.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
         decisions.end();
         decisions.begin(leadingTerm, () -> told.add("begun again"));
         decisions.end();

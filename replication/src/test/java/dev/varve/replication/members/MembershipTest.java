@@ -2,6 +2,7 @@ package dev.varve.replication.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
@@ -32,8 +33,8 @@ class MembershipTest {
                 Kind next = left.poll();
                 reply.answer(CommandCodec.encode(
                         next == null
-                                ? new CommandCodec.Answer.Committed(0)
-                                : new CommandCodec.Answer.Failed(new StoreException(next, "as a test has it"))));
+                                ? new Outcome.Committed(0)
+                                : new Outcome.Failed(new StoreException(next, "as a test has it"))));
             });
             CompletableFuture<@Nullable StoreException> ended = new CompletableFuture<>();
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);

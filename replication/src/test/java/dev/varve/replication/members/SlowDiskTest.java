@@ -4,12 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
 import dev.varve.commands.Sender;
+import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Durability;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -101,23 +100,8 @@ class SlowDiskTest {
         while (!done.getAsBoolean()) {
             assertThat(System.nanoTime() - end).as("time left").isNegative();
             CountDownLatch answered = new CountDownLatch(1);
-            Command put = Command.put("k".getBytes(UTF_8), new byte[100]);
-            node.submit(put, Durability.MAJORITY, end, new CommandCallback() {
-                @Override
-                public void committed(long revision, long[] counters) {
-                    answered.countDown();
-                }
-
-                @Override
-                public void conditionFailed(int condition, long currentRevision) {
-                    answered.countDown();
-                }
-
-                @Override
-                public void failed(StoreException failure) {
-                    answered.countDown();
-                }
-            });
+            Command put = Commands.put("k".getBytes(UTF_8), new byte[100]);
+            node.submit(put, Durability.MAJORITY, end, outcome -> answered.countDown());
             answered.await();
         }
     }

@@ -4,16 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.ComputedChange;
-import dev.varve.commands.Condition;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.file.Files;
@@ -26,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Pins the bytes of every kind of condition, change, operation and answer, and the fingerprints that stores remember.
- * Released nodes read and write these bytes, so a line of the golden file never changes.
+ * Released nodes read and write these bytes, so the bytes in the golden file never change.
  */
 class CommandBytesTest {
 
@@ -47,18 +45,19 @@ class CommandBytesTest {
     }
 
     private void writes() {
-        write("exists", Command.putIfPresent(K, V));
-        write("absent", Command.putIfAbsent(K, V));
-        write("revision", Command.putIfRevision(K, V, 7));
-        write("value", Command.writeIf(List.of(new Condition.ValueIs(K, V)), new WriteBatch().delete(K)));
-        write("range", Command.write(new WriteBatch().deleteRange(KeyRange.closedOpen(K, L))));
-        write("all keys", Command.write(new WriteBatch().deleteRange(KeyRange.all())));
-        write("increment", Command.increment(K, -3));
+        write("exists", Commands.of(new Write().ifExists(K).put(K, V)));
+        write("absent", Commands.of(new Write().ifAbsent(K).put(K, V)));
+        write("revision", Commands.of(new Write().ifRevision(K, 7).put(K, V)));
+        write("value", Commands.of(new Write().ifValue(K, V).delete(K)));
+        write("range", Commands.of(new Write().deleteRange(KeyRange.closedOpen(K, L))));
+        write("all keys", Commands.of(new Write().deleteRange(KeyRange.all())));
+        write("increment", Commands.of(new Write().increment(K, -3)));
         write(
                 "mixed",
-                Command.put(V, V)
-                        .computing(
-                                List.of(new ComputedChange.ExpiringPut(K, V, 5), new ComputedChange.Increment(L, 1))));
+                Commands.of(new Write()
+                        .put(V, V)
+                        .add(new Operation.Set(K, V, Expiry.in(5)))
+                        .increment(L, 1)));
     }
 
     private void write(String name, Command command) {
@@ -70,10 +69,10 @@ class CommandBytesTest {
         operation("get", new Operation.Get(K));
         operation("get without value", Operation.Get.withoutValue(K));
         for (Operation.Set.Only only : Operation.Set.Only.values()) {
-            operation("set, only " + only.ordinal(), new Operation.Set(K, V, Expiry.NEVER, only, L, true));
+            operation("set, only " + only, new Operation.Set(K, V, Expiry.NEVER, only, L, true));
         }
         for (Expiry.Kind kind : Expiry.Kind.values()) {
-            operation("set, expiry " + kind.ordinal(), new Operation.Set(K, V, new Expiry(kind, 9)));
+            operation("set, expiry " + kind, new Operation.Set(K, V, new Expiry(kind, 9)));
         }
         operation("set all", new Operation.SetAllIfAbsent(List.of(K, L), List.of(V, K)));
         operation("append", new Operation.Append(K, V));
@@ -84,14 +83,14 @@ class CommandBytesTest {
         operation("delete with value", new Operation.Delete(K, V, true));
         operation("delete all", new Operation.DeleteAll(), new Operation.Add(K, 1));
         for (Operation.Expire.Deadlines only : Operation.Expire.Deadlines.values()) {
-            operation("expire, only " + only.ordinal(), new Operation.Expire(K, Expiry.in(4), only, V));
+            operation("expire, only " + only, new Operation.Expire(K, Expiry.in(4), only, V));
         }
         operation("copy", new Operation.Copy(K, L, true, false));
-        command("named by a node", Command.put(K, V).named(RequestId.ofNode(1, 2, 3)));
+        command("named by a node", Commands.put(K, V).named(RequestId.ofNode(1, 2, 3)));
     }
 
     private void operation(String name, Operation... operations) {
-        command("operation " + name, Command.transact(List.of(), new Transaction(List.of(operations), 1000)));
+        command("operation " + name, Commands.transact(1000, operations));
     }
 
     private void command(String name, Command command) {
@@ -101,19 +100,22 @@ class CommandBytesTest {
     }
 
     private void answers() {
-        note("committed", CommandCodec.encode(new CommandCodec.Answer.Committed(7)));
-        note("counted", CommandCodec.encode(new CommandCodec.Answer.Committed(7, new long[] {-4})));
+        note("committed", CommandCodec.encode(new Outcome.Committed(7)));
+        note(
+                "counted",
+                CommandCodec.encode(
+                        new Outcome.Committed(7, List.of(Result.of(-4))), Commands.of(new Write().increment(K, 1))));
         for (Result.Failure failure : Result.Failure.values()) {
             List<Result> results = List.of(new Result(null, 2, V), new Result(failure, 0, null));
             note(
-                    "results, failure " + failure.ordinal(),
-                    CommandCodec.encode(new CommandCodec.Answer.Committed(7, new long[0], results)));
+                    "results, failure " + failure,
+                    CommandCodec.encode(
+                            new Outcome.Committed(7, results),
+                            Commands.transact(1000, new Operation.Get(K), new Operation.Get(L))));
         }
-        note("condition failed", CommandCodec.encode(new CommandCodec.Answer.ConditionFailed(1, 7)));
+        note("condition failed", CommandCodec.encode(new Outcome.ConditionFailed(1, 7)));
         for (StoreException.Kind kind : StoreException.Kind.values()) {
-            note(
-                    "failed " + kind.ordinal(),
-                    CommandCodec.encode(new CommandCodec.Answer.Failed(new StoreException(kind, "m"))));
+            note("failed " + kind, CommandCodec.encode(new Outcome.Failed(new StoreException(kind, "m"))));
         }
     }
 

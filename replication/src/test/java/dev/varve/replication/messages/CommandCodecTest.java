@@ -5,15 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.ComputedChange;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import java.math.BigDecimal;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -27,18 +28,22 @@ class CommandCodecTest {
 
         assertThat(arrived.timeoutMillis()).isEqualTo(5);
         assertThat(arrived.command().conditions()).usingRecursiveComparison().isEqualTo(SampleCommand.ALL.conditions());
-        List<Mutation> effects = arrived.command().effects().mutations();
+        List<Mutation> effects = arrived.command().changes().mutations();
         assertThat(effects)
                 .usingRecursiveComparison()
-                .isEqualTo(SampleCommand.ALL.effects().mutations());
+                .isEqualTo(SampleCommand.ALL.changes().mutations());
     }
 
     @Test
     void computedChangesArriveWithTheirCommand() {
-        List<ComputedChange> changes = List.of(
-                new ComputedChange.Increment(SampleCommand.KEY, -5),
-                new ComputedChange.ExpiringPut("b".getBytes(UTF_8), new byte[300], 1L << 40));
-        Command command = SampleCommand.ALL.computing(changes);
+        List<Operation> changes = List.of(
+                new Operation.Add(SampleCommand.KEY, -5),
+                new Operation.Set("b".getBytes(UTF_8), new byte[300], Expiry.in(1L << 40)));
+        Command command = Commands.of(new Write()
+                .ifExists(SampleCommand.KEY)
+                .delete(new byte[1])
+                .add(changes.getFirst())
+                .add(changes.getLast()));
 
         Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)))
                 .command();
@@ -64,7 +69,9 @@ class CommandCodecTest {
                 new Operation.DeleteAll(),
                 new Operation.Expire(key, Expiry.at(7), Operation.Expire.Deadlines.EARLIER, value),
                 new Operation.Copy(key, value, true, false));
-        Command command = Command.transact(SampleCommand.ALL.conditions(), new Transaction(operations, 1000));
+        Write write = new Write().ifRevision(key, 7).continueOnFailure(1000);
+        operations.forEach(write::add);
+        Command command = Commands.of(write);
 
         Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)))
                 .command();
@@ -78,19 +85,23 @@ class CommandCodecTest {
                 new Result(null, -1, null),
                 new Result(Result.Failure.NO_SUCH_KEY, 0, null),
                 new Result(null, 5, new byte[70_000]));
-        CommandCodec.Answer answer = new CommandCodec.Answer.Committed(7, new long[0], results);
-
-        assertThat(CommandCodec.decodeAnswer(CommandCodec.encode(answer)))
+        Outcome answer = new Outcome.Committed(7, results);
+        Command command = Commands.transact(1000, new Operation.Get(SampleCommand.KEY));
+        assertThat(CommandCodec.decodeAnswer(CommandCodec.encode(answer, command), command))
                 .usingRecursiveComparison()
                 .isEqualTo(answer);
     }
 
     @Test
     void theCountersOfAnAnswerArriveWithIt() {
-        CommandCodec.Answer answer = new CommandCodec.Answer.Committed(7, new long[] {Long.MIN_VALUE, 3});
-        byte[] whole = CommandCodec.encode(answer);
-
-        assertThat(CommandCodec.decodeAnswer(whole)).usingRecursiveComparison().isEqualTo(answer);
+        Outcome answer = new Outcome.Committed(7, List.of(Result.of(Long.MIN_VALUE), Result.of(true), Result.of(3)));
+        byte[] key = SampleCommand.KEY;
+        Command command = Commands.of(
+                new Write().increment(key, 1).put(key, key, Duration.ofDays(1)).increment(key, 1));
+        byte[] whole = CommandCodec.encode(answer, command);
+        assertThat(CommandCodec.decodeAnswer(whole, command))
+                .usingRecursiveComparison()
+                .isEqualTo(answer);
         assertThatThrownBy(() -> CommandCodec.decodeAnswer(Arrays.copyOf(whole, whole.length - 8)))
                 .isInstanceOf(IllegalArgumentException.class);
     }
@@ -107,14 +118,13 @@ class CommandCodecTest {
 
     @Test
     void everyAnswerArrivesAsItWasSent() {
-        for (CommandCodec.Answer answer : List.of(
-                new CommandCodec.Answer.Committed(1L << 60), new CommandCodec.Answer.ConditionFailed(3, 1L << 50))) {
+        for (Outcome answer : List.of(new Outcome.Committed(1L << 60), new Outcome.ConditionFailed(3, 1L << 50))) {
             assertThat(CommandCodec.decodeAnswer(CommandCodec.encode(answer))).isEqualTo(answer);
         }
         for (StoreException.Kind kind : StoreException.Kind.values()) {
-            CommandCodec.Answer failed = new CommandCodec.Answer.Failed(new StoreException(kind, "words"));
+            Outcome failed = new Outcome.Failed(new StoreException(kind, "words"));
             assertThat(CommandCodec.decodeAnswer(CommandCodec.encode(failed)))
-                    .isInstanceOfSatisfying(CommandCodec.Answer.Failed.class, arrived -> {
+                    .isInstanceOfSatisfying(Outcome.Failed.class, arrived -> {
                         assertThat(arrived.failure().kind()).isEqualTo(kind);
                         assertThat(arrived.failure()).hasMessage("words");
                     });

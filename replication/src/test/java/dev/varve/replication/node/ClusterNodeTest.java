@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.messages.Commands;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
@@ -46,23 +48,19 @@ class ClusterNodeTest {
 
     private static CompletableFuture<String> submit(ServedStore node, Command command) {
         CompletableFuture<String> ended = new CompletableFuture<>();
-        node.submit(
-                command, Durability.MAJORITY, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), new CommandCallback() {
-                    @Override
-                    public void committed(long revision, long[] counters) {
-                        ended.complete("revision " + revision);
-                    }
-
-                    @Override
-                    public void conditionFailed(int condition, long currentRevision) {
-                        ended.complete("refused at " + currentRevision);
-                    }
-
-                    @Override
-                    public void failed(StoreException failure) {
-                        ended.complete(failure.kind() + ": " + failure.getMessage());
-                    }
-                });
+        node.submit(command, Durability.MAJORITY, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), answered -> {
+            switch (answered) {
+                case Outcome.Committed(long revision, var _) -> {
+                    ended.complete("revision " + revision);
+                }
+                case Outcome.ConditionFailed(var _, long currentRevision) -> {
+                    ended.complete("refused at " + currentRevision);
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    ended.complete(failure.kind() + ": " + failure.getMessage());
+                }
+            }
+        });
         return ended;
     }
 
@@ -85,7 +83,7 @@ class ClusterNodeTest {
         long begin = System.nanoTime();
         for (int i = 0; !done.getAsBoolean(); i++) {
             assertThat(System.nanoTime() - begin).as("time for puts").isLessThan(TimeUnit.SECONDS.toNanos(60));
-            Command put = Command.put(("fill " + i).getBytes(UTF_8), new byte[16 << 10]);
+            Command put = Commands.put(("fill " + i).getBytes(UTF_8), new byte[16 << 10]);
             String answered = outcome(cluster.node(through), put, submit(cluster.node(through), put));
             assertThat(answered).as(answered).matches(answer);
         }
@@ -119,7 +117,7 @@ class ClusterNodeTest {
     }
 
     private static Command put(String value) {
-        return Command.put(KEY, value.getBytes(UTF_8));
+        return Commands.put(KEY, value.getBytes(UTF_8));
     }
 
     @Test
@@ -128,12 +126,14 @@ class ClusterNodeTest {
             String leader = cluster.awaitLeader(null);
             String follower = cluster.other(leader);
             Command request = named("a", put("one"));
-            Command refusal = named("b", Command.deleteExisting("nothing".getBytes(UTF_8)));
+            Command refusal = named(
+                    "b",
+                    Commands.of(new Write().ifExists("nothing".getBytes(UTF_8)).delete("nothing".getBytes(UTF_8))));
             String first = write(cluster.node(follower), request);
             assertThat(first).startsWith("revision");
             assertThat(write(cluster.node(leader), refusal)).isEqualTo("refused at 0");
             assertThat(write(cluster.node(leader), put("two"))).startsWith("revision");
-            assertThat(write(cluster.node(leader), Command.put("nothing".getBytes(UTF_8), new byte[1])))
+            assertThat(write(cluster.node(leader), Commands.put("nothing".getBytes(UTF_8), new byte[1])))
                     .startsWith("revision");
 
             assertThat(write(cluster.node(leader), request)).isEqualTo(first);
@@ -225,7 +225,7 @@ class ClusterNodeTest {
             String leader = cluster.awaitLeader(null);
             assertThat(write(cluster.node(leader), put("before"))).startsWith("revision");
             fillAllDisks(cluster, leader);
-            assertThat(write(cluster.node(leader), Command.delete(KEY))).startsWith("revision");
+            assertThat(write(cluster.node(leader), Commands.delete(KEY))).startsWith("revision");
 
             for (String node : InProcessCluster.NAMES) {
                 cluster.setFull(node, false);
@@ -350,8 +350,8 @@ class ClusterNodeTest {
             cluster.setSyncMillis(cluster.other(leader, next), 3000);
             Log log = cluster.node(leader).store().state().log();
             long last = log.lastIndex();
-            Command one = named("one", Command.putIfAbsent(KEY, "first".getBytes(UTF_8)));
-            Command other = named("other", Command.putIfAbsent(KEY, "second".getBytes(UTF_8)));
+            Command one = named("one", Commands.of(new Write().ifAbsent(KEY).put(KEY, "first".getBytes(UTF_8))));
+            Command other = named("other", Commands.of(new Write().ifAbsent(KEY).put(KEY, "second".getBytes(UTF_8))));
             CompletableFuture<String> first = submit(cluster.node(leader), one);
             InProcessCluster.until("it is in the leader's log", () -> log.lastIndex() > last);
             assertThat(change(cluster, leader, MemberChange.TRANSFER, next)).isEmpty();

@@ -4,13 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.commands.ComputedChange;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import java.time.Duration;
 import java.time.Instant;
@@ -50,22 +51,19 @@ class ClusterTimeTest {
     /** Puts a key once, however often this is called. Returns the revision. */
     private static long putOnce(ServedStore node) throws Exception {
         CompletableFuture<Long> revision = new CompletableFuture<>();
-        Command put = Command.put(KEY, KEY);
+        Command put = Commands.put(KEY, KEY);
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        node.submit(put.named(RequestId.ofClient(KEY, put)), Durability.MAJORITY, deadline, new CommandCallback() {
-            @Override
-            public void committed(long committed, long[] counters) {
-                revision.complete(committed);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                revision.completeExceptionally(new AssertionError("condition " + condition));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                revision.completeExceptionally(failure);
+        node.submit(put.named(RequestId.ofClient(KEY, put)), Durability.MAJORITY, deadline, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long committed, var _) -> {
+                    revision.complete(committed);
+                }
+                case Outcome.ConditionFailed(int condition, var _) -> {
+                    revision.completeExceptionally(new AssertionError("condition " + condition));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    revision.completeExceptionally(failure);
+                }
             }
         });
         return revision.get(90, TimeUnit.SECONDS);
@@ -87,7 +85,7 @@ class ClusterTimeTest {
 
     /** Waits until each node has a status of the others, with their wall clocks, that is younger than this call. */
     private static void awaitReports(InProcessCluster cluster, String leader) throws Exception {
-        InProcessCluster.write(cluster.node(leader), Command.put("other key".getBytes(UTF_8), KEY));
+        InProcessCluster.write(cluster.node(leader), Commands.put("other key".getBytes(UTF_8), KEY));
         long index = cluster.node(leader).store().state().appliedIndex();
         for (String name : InProcessCluster.NAMES) {
             InProcessCluster.until(
@@ -99,9 +97,8 @@ class ClusterTimeTest {
 
     private static void putExpiring(ServedStore node, String key, Duration lifetime) throws Exception {
         byte[] bytes = key.getBytes(UTF_8);
-        ComputedChange put = new ComputedChange.ExpiringPut(bytes, bytes, lifetime.toNanos() / 1000);
-        long revision =
-                InProcessCluster.write(node, Command.write(new WriteBatch()).computing(List.of(put)));
+        Operation put = new Operation.Set(bytes, bytes, Expiry.in(lifetime.toNanos() / 1000));
+        long revision = InProcessCluster.write(node, Commands.of(List.of(put)));
         CompletableFuture<@Nullable StoreException> applied = new CompletableFuture<>();
         node.awaitRevision(revision, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), applied::complete);
         assertThat(applied.get(90, TimeUnit.SECONDS)).isNull();

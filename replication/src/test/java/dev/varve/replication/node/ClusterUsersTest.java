@@ -3,8 +3,7 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
@@ -16,6 +15,7 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.members.NodeCredentials;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -106,20 +106,17 @@ class ClusterUsersTest {
     private static CompletableFuture<Object> write(ServedStore node, String key, Sender sender) {
         CompletableFuture<Object> ended = new CompletableFuture<>();
         byte[] bytes = key.getBytes(UTF_8);
-        node.submit(Command.put(bytes, bytes).by(sender), Durability.MAJORITY, soon(), new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                ended.complete(revision);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                ended.completeExceptionally(new AssertionError("there is no condition"));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                ended.complete(failure.kind());
+        node.submit(Commands.put(bytes, bytes).by(sender), Durability.MAJORITY, soon(), answered -> {
+            switch (answered) {
+                case Outcome.Committed(long revision, var _) -> {
+                    ended.complete(revision);
+                }
+                case Outcome.ConditionFailed _ -> {
+                    ended.completeExceptionally(new AssertionError("there is no condition"));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    ended.complete(failure.kind());
+                }
             }
         });
         return ended;

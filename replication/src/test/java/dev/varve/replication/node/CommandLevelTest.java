@@ -4,10 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Write;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,27 +34,24 @@ class CommandLevelTest {
             log.add(name);
             return;
         }
-        CommandCallback callback = new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {}
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {}
-
-            @Override
-            public void failed(StoreException failure) {
-                log.add(name + " failed");
+        Consumer<Outcome> callback = answered -> {
+            switch (answered) {
+                case Outcome.Committed _ -> {}
+                case Outcome.ConditionFailed _ -> {}
+                case Outcome.Failed _ -> {
+                    log.add(name + " failed");
+                }
             }
         };
         commandLevel.await(command, Long.MAX_VALUE, callback, () -> log.add(name));
     }
 
     private void submitAll() {
-        submit("count a", Command.increment(bytes("a"), 1));
-        submit("put b", Command.put(bytes("b"), bytes("1")));
-        submit("put a", Command.put(bytes("a"), bytes("1")));
-        submit("delete all", Command.write(new WriteBatch().deleteRange(KeyRange.all())));
-        submit("put c", Command.put(bytes("c"), bytes("1")));
+        submit("count a", Commands.of(new Write().increment(bytes("a"), 1)));
+        submit("put b", Commands.put(bytes("b"), bytes("1")));
+        submit("put a", Commands.put(bytes("a"), bytes("1")));
+        submit("delete all", Commands.of(new Write().deleteRange(KeyRange.all())));
+        submit("put c", Commands.put(bytes("c"), bytes("1")));
         assertThat(log).containsExactly("put b");
     }
 
@@ -65,7 +63,7 @@ class CommandLevelTest {
         Objects.requireNonNull(raised).accept(null);
 
         assertThat(log).containsExactly("put b", "count a", "put a", "delete all", "put c");
-        submit("count c", Command.increment(bytes("c"), 1));
+        submit("count c", Commands.of(new Write().increment(bytes("c"), 1)));
         assertThat(log).endsWith("count c");
     }
 

@@ -4,16 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.commands.ComputedChange;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Transaction;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
-import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.ArrayList;
@@ -33,26 +32,19 @@ class ComputedChangesTest {
     private static final byte[] SHORT = "short".getBytes(UTF_8);
     private static final byte[] LONG = "long".getBytes(UTF_8);
 
+    /** Returns the numbers in the results. */
     private static CompletableFuture<long[]> submit(ServedStore node, Command command) {
-        CompletableFuture<long[]> ended = new CompletableFuture<>();
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        node.submit(command, Durability.MAJORITY, deadline, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                ended.complete(counters);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                ended.completeExceptionally(new AssertionError("condition " + condition));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                ended.completeExceptionally(failure);
-            }
+        CompletableFuture<Outcome> ended = new CompletableFuture<>();
+        node.submit(command, Durability.MAJORITY, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), ended::complete);
+        return ended.thenApply(outcome -> {
+            assertThat(outcome).isInstanceOf(Outcome.Committed.class);
+            return ((Outcome.Committed) outcome)
+                    .results().stream().mapToLong(Result::number).toArray();
         });
-        return ended;
+    }
+
+    private static Command append() {
+        return Commands.transact(1000, new Operation.Append(SHORT, SHORT));
     }
 
     /** A store of the first version has no level. */
@@ -63,8 +55,7 @@ class ComputedChangesTest {
     }
 
     private static Command expiring(byte[] key, long millis) {
-        return Command.write(new WriteBatch())
-                .computing(List.of(new ComputedChange.ExpiringPut(key, key, TimeUnit.MILLISECONDS.toMicros(millis))));
+        return Commands.of(List.of(new Operation.Set(key, key, Expiry.in(TimeUnit.MILLISECONDS.toMicros(millis)))));
     }
 
     private static boolean isThere(InProcessCluster cluster, byte[] key) {
@@ -77,13 +68,12 @@ class ComputedChangesTest {
         try (InProcessCluster cluster = new InProcessCluster()) {
             ServedStore follower = cluster.node(cluster.other(cluster.awaitLeader(null)));
             for (int i = 0; i < 20; i++) {
-                Transaction append = new Transaction(List.of(new Operation.Append(SHORT, SHORT)));
-                submit(follower, Command.transact(List.of(), append)).get(90, TimeUnit.SECONDS);
-                assertThat(append.results()).extracting(Result::number).containsExactly((i + 1L) * SHORT.length);
+                assertThat(submit(follower, append()).get(90, TimeUnit.SECONDS))
+                        .containsExactly((i + 1L) * SHORT.length);
             }
-            Transaction missing = new Transaction(List.of(new Operation.Delete(LONG, null)));
-            submit(follower, Command.transact(List.of(), missing)).get(90, TimeUnit.SECONDS);
-            assertThat(missing.results()).extracting(Result::number).containsExactly(0L);
+            assertThat(submit(follower, Commands.transact(1000, new Operation.Delete(LONG, null)))
+                            .get(90, TimeUnit.SECONDS))
+                    .containsExactly(0L);
         }
     }
 
@@ -93,13 +83,10 @@ class ComputedChangesTest {
         try (InProcessCluster cluster = new InProcessCluster()) {
             ServedStore follower = cluster.node(cluster.other(cluster.awaitLeader(null)));
             RequestId name = RequestId.ofNode(1, 2, 3);
-            Transaction first = new Transaction(List.of(new Operation.Append(SHORT, SHORT)));
-            submit(follower, Command.transact(List.of(), first).named(name)).get(20, TimeUnit.SECONDS);
-            Transaction again = new Transaction(List.of(new Operation.Append(SHORT, SHORT)));
-            submit(follower, Command.transact(List.of(), again).named(name)).get(20, TimeUnit.SECONDS);
-
-            assertThat(first.results()).extracting(Result::number).containsExactly((long) SHORT.length);
-            assertThat(again.results()).isNull();
+            assertThat(submit(follower, append().named(name)).get(90, TimeUnit.SECONDS))
+                    .containsExactly(SHORT.length);
+            assertThat(submit(follower, append().named(name)).get(90, TimeUnit.SECONDS))
+                    .isEmpty();
         }
     }
 
@@ -110,11 +97,14 @@ class ComputedChangesTest {
             ServedStore follower = cluster.node(cluster.other(leader));
             assertThat(follower.store().state().clusterLevel()).isZero();
             submit(follower, expiring(SHORT, 500)).get(90, TimeUnit.SECONDS);
-            assertThat(cluster.node(leader).store().state().clusterLevel()).isEqualTo(ClusterLevel.DEADLINES);
+            assertThat(cluster.node(leader).store().state().clusterLevel())
+                    .isGreaterThanOrEqualTo(ClusterLevel.DEADLINES);
             submit(follower, expiring(LONG, 4_000)).get(90, TimeUnit.SECONDS);
+            InProcessCluster.until(
+                    "the deadlines have raised the level", () -> follower.level() == ClusterLevel.EXPIRY);
             InProcessCluster.until("the short one has ended everywhere", () -> !isThere(cluster, SHORT));
 
-            Command increment = Command.increment(COUNTER, 1);
+            Command increment = Commands.of(new Write().increment(COUNTER, 1));
             Command named = increment.named(RequestId.ofClient(COUNTER, increment));
             assertThat(submit(follower, named).get(90, TimeUnit.SECONDS)).containsExactly(1);
             List<CompletableFuture<long[]>> sums = new ArrayList<>();

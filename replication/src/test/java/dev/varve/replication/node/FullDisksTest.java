@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.List;
@@ -36,7 +37,7 @@ class FullDisksTest {
     private static boolean put(ServedStore node, int i) throws Exception {
         byte[] value = new byte[64 << 10];
         new Random(i).nextBytes(value);
-        return write(node, Command.put(key(i), value));
+        return write(node, Commands.put(key(i), value));
     }
 
     private static String trouble(InProcessCluster cluster, String of, String seenBy) {
@@ -68,12 +69,12 @@ class FullDisksTest {
             assertThat(trouble(cluster, leader, leader)).isEmpty();
 
             // The leader looks twice a second.
-            for (int i = 0; write(cluster.node(leader), Command.put(key(1), new byte[1])); i++) {
+            for (int i = 0; write(cluster.node(leader), Commands.put(key(1), new byte[1])); i++) {
                 assertThat(i).as("small puts until they are refused").isLessThan(10_000);
             }
             for (int i = 0; i < 50; i++) {
                 assertThat(put(cluster.node(full.getFirst()), i)).isFalse();
-                assertThat(write(cluster.node(full.getLast()), Command.delete(key(i))))
+                assertThat(write(cluster.node(full.getLast()), Commands.delete(key(i))))
                         .isTrue();
             }
             assertThat(cluster.awaitLeader(null))
@@ -92,7 +93,7 @@ class FullDisksTest {
             }
             assertThat(stored).as("values of 64 KiB").isBetween(100, 400);
             for (int i = 0; i < stored; i++) {
-                assertThat(write(node, Command.delete(key(i))))
+                assertThat(write(node, Commands.delete(key(i))))
                         .as("delete %d", i)
                         .isTrue();
             }

@@ -1,7 +1,7 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.raft.InterceptedFiles;
@@ -388,20 +388,17 @@ public final class InProcessCluster implements AutoCloseable {
     private static long writeOnce(ServedStore node, Command command) throws Exception {
         CompletableFuture<Long> ended = new CompletableFuture<>();
         long deadline = System.nanoTime() + PATIENCE_NANOS;
-        node.submit(command, Durability.MAJORITY, deadline, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                ended.complete(revision);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                ended.completeExceptionally(new AssertionError("condition " + condition));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                ended.completeExceptionally(failure);
+        node.submit(command, Durability.MAJORITY, deadline, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long revision, var _) -> {
+                    ended.complete(revision);
+                }
+                case Outcome.ConditionFailed(int condition, var _) -> {
+                    ended.completeExceptionally(new AssertionError("condition " + condition));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    ended.completeExceptionally(failure);
+                }
             }
         });
         return ended.get(90, TimeUnit.SECONDS);

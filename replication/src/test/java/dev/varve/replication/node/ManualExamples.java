@@ -1,6 +1,6 @@
 package dev.varve.replication.node;
 
-import dev.varve.replication.group.Consistency;
+import dev.varve.commands.Consistency;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;

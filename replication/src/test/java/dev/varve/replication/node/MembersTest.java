@@ -3,11 +3,11 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
 import dev.varve.commands.Sender;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -31,7 +31,7 @@ public class MembersTest {
 
     /** Puts a key and gives the revision. */
     static long put(ServedStore node, String key, String value) throws Exception {
-        return InProcessCluster.write(node, Command.put(key.getBytes(UTF_8), value.getBytes(UTF_8)));
+        return InProcessCluster.write(node, Commands.put(key.getBytes(UTF_8), value.getBytes(UTF_8)));
     }
 
     /** Asks for a change, again if the leader has changed meanwhile, and gives why it is refused, or nothing. */

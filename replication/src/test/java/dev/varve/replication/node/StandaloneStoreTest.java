@@ -6,9 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
-import dev.varve.commands.ComputedChange;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -85,30 +88,27 @@ class StandaloneStoreTest {
     }
 
     /** Sends a command with computed changes. Returns its counters. */
-    private static long[] compute(ServedStore served, ComputedChange... changes) {
+    private static long[] compute(ServedStore served, Operation... changes) {
         CompletableFuture<long[]> ended = new CompletableFuture<>();
-        Command command = Command.write(new WriteBatch()).computing(List.of(changes));
-        served.submit(command, Durability.MAJORITY, Long.MAX_VALUE, new CommandCallback() {
-            @Override
-            public void committed(long revision, long[] counters) {
-                ended.complete(counters);
-            }
-
-            @Override
-            public void conditionFailed(int condition, long currentRevision) {
-                ended.completeExceptionally(new AssertionError("condition " + condition));
-            }
-
-            @Override
-            public void failed(StoreException failure) {
-                ended.completeExceptionally(failure);
+        Command command = Commands.of(List.of(changes));
+        served.submit(command, Durability.MAJORITY, Long.MAX_VALUE, answered -> {
+            switch (answered) {
+                case Outcome.Committed(var _, List<Result> results) -> {
+                    ended.complete(command.counters(results));
+                }
+                case Outcome.ConditionFailed(int condition, var _) -> {
+                    ended.completeExceptionally(new AssertionError("condition " + condition));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    ended.completeExceptionally(failure);
+                }
             }
         });
         return ended.join();
     }
 
-    private static ComputedChange expiring(String key, Duration lifetime) {
-        return new ComputedChange.ExpiringPut(key.getBytes(UTF_8), KEY, lifetime.toNanos() / 1000);
+    private static Operation expiring(String key, Duration lifetime) {
+        return new Operation.Set(key.getBytes(UTF_8), KEY, Expiry.in(lifetime.toNanos() / 1000));
     }
 
     private static void awaitEnd(ServedStore served, String key) {
@@ -121,7 +121,7 @@ class StandaloneStoreTest {
             store.put(KEY, "41".getBytes(UTF_8));
         }
         try (ServedStore served = serve()) {
-            assertThat(compute(served, new ComputedChange.Increment(KEY, 1))).containsExactly(42);
+            assertThat(compute(served, new Operation.Add(KEY, 1))).containsExactly(42);
             assertThat(served.store().state().clusterLevel()).isEqualTo(ClusterLevel.DEADLINES);
         }
     }
@@ -156,7 +156,7 @@ class StandaloneStoreTest {
     void thousandsOfKeysThatEndAtOnceLeaveNoRows() {
         try (ServedStore served = serve()) {
             for (int i = 0; i < 25; i++) {
-                ComputedChange[] changes = new ComputedChange[100];
+                Operation[] changes = new Operation[100];
                 for (int k = 0; k < changes.length; k++) {
                     changes[k] = expiring(i + "/" + k, Duration.ofMinutes(1));
                 }
@@ -171,8 +171,8 @@ class StandaloneStoreTest {
             InProcessCluster.until(
                     "all have ended", () -> isEmpty(state, Frames.USER, 0) && isEmpty(state, Frames.SYSTEM, 4));
             assertThat(served.store().revision() - revision)
-                    .as("writes of at most 1,000 keys")
-                    .isBetween(3L, 10L);
+                    .as("writes of at most 250 keys")
+                    .isBetween(10L, 40L);
         }
     }
 
@@ -200,25 +200,21 @@ class StandaloneStoreTest {
     /** Puts a value once, under the name of the value. Returns the revision. */
     private static long put(ServedStore served, String value) {
         byte[] name = value.getBytes(UTF_8);
-        Command put = Command.put(KEY, name);
+        Command put = Commands.put(KEY, name);
         CompletableFuture<Long> revision = new CompletableFuture<>();
-        served.submit(
-                put.named(RequestId.ofClient(name, put)), Durability.MAJORITY, Long.MAX_VALUE, new CommandCallback() {
-                    @Override
-                    public void committed(long committed, long[] counters) {
-                        revision.complete(committed);
-                    }
-
-                    @Override
-                    public void conditionFailed(int condition, long currentRevision) {
-                        revision.completeExceptionally(new AssertionError("condition " + condition));
-                    }
-
-                    @Override
-                    public void failed(StoreException failure) {
-                        revision.completeExceptionally(failure);
-                    }
-                });
+        served.submit(put.named(RequestId.ofClient(name, put)), Durability.MAJORITY, Long.MAX_VALUE, answered -> {
+            switch (answered) {
+                case Outcome.Committed(long committed, var _) -> {
+                    revision.complete(committed);
+                }
+                case Outcome.ConditionFailed(int condition, var _) -> {
+                    revision.completeExceptionally(new AssertionError("condition " + condition));
+                }
+                case Outcome.Failed(StoreException failure) -> {
+                    revision.completeExceptionally(failure);
+                }
+            }
+        });
         return revision.join();
     }
 

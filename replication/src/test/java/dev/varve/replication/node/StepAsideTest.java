@@ -3,13 +3,12 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.CommandCallback;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
-import dev.varve.storage.StoreException;
 import dev.varve.testkit.CallKind;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -31,7 +30,7 @@ class StepAsideTest {
             String leader = cluster.awaitLeader(null);
             cluster.node(leader).stepAside();
             assertThat(cluster.node(leader).view().leader()).isNotNull().isNotEqualTo(leader);
-            assertThat(InProcessCluster.write(cluster.node(leader), Command.put(KEY, new byte[1])))
+            assertThat(InProcessCluster.write(cluster.node(leader), Commands.put(KEY, new byte[1])))
                     .isPositive();
         }
     }
@@ -65,24 +64,20 @@ class StepAsideTest {
             CountDownLatch applied = new CountDownLatch(1);
             CountDownLatch told = new CountDownLatch(1);
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-            cluster.node(leader)
-                    .submit(Command.put(KEY, new byte[1]), Durability.MAJORITY, deadline, new CommandCallback() {
-                        @Override
-                        public void committed(long revision, long[] results) {
-                            applied.countDown();
-                            try {
-                                told.await();
-                            } catch (InterruptedException e) {
-                                Thread.currentThread().interrupt();
-                            }
+            cluster.node(leader).submit(Commands.put(KEY, new byte[1]), Durability.MAJORITY, deadline, answered -> {
+                switch (answered) {
+                    case Outcome.Committed _ -> {
+                        applied.countDown();
+                        try {
+                            told.await();
+                        } catch (InterruptedException e) {
+                            Thread.currentThread().interrupt();
                         }
-
-                        @Override
-                        public void conditionFailed(int failed, long currentRevision) {}
-
-                        @Override
-                        public void failed(StoreException failure) {}
-                    });
+                    }
+                    case Outcome.ConditionFailed _ -> {}
+                    case Outcome.Failed _ -> {}
+                }
+            });
             assertThat(applied.await(60, TimeUnit.SECONDS)).isTrue();
             cluster.node(leader).change(MemberChange.TRANSFER, next, Sender.ANONYMOUS, deadline, trouble -> {});
             InProcessCluster.until(

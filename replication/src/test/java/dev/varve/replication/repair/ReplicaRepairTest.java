@@ -4,8 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.ComputedChange;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Entry;
@@ -13,7 +14,6 @@ import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.testkit.SimulatedDisk;
 import java.nio.file.Path;
 import java.util.List;
@@ -42,7 +42,7 @@ class ReplicaRepairTest {
     }
 
     private static void put(ServedStore node, byte[] key, byte[] value) throws Exception {
-        InProcessCluster.write(node, Command.put(key, value));
+        InProcessCluster.write(node, Commands.put(key, value));
     }
 
     private static ReplicaDigests compare(ServedStore node) throws Exception {
@@ -62,9 +62,8 @@ class ReplicaRepairTest {
         for (int i = 0; i < KEYS; i++) {
             ServedStore node = cluster.node(InProcessCluster.NAMES.get(i % 3));
             if (i % 5 == 0) {
-                ComputedChange put =
-                        new ComputedChange.ExpiringPut(key(i), value(i, round), TimeUnit.DAYS.toMicros(1) + i);
-                InProcessCluster.write(node, Command.write(new WriteBatch()).computing(List.of(put)));
+                Operation put = new Operation.Set(key(i), value(i, round), Expiry.in(TimeUnit.DAYS.toMicros(1) + i));
+                InProcessCluster.write(node, Commands.of(List.of(put)));
             } else {
                 put(node, key(i), value(i, round));
             }

@@ -8,9 +8,9 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import dev.varve.commands.Command;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.MembersTest;
 import dev.varve.replication.node.RestartingNode;
@@ -53,7 +53,7 @@ class CatchUpTest {
     private static final long RETENTION_BYTES = 2 << 20;
 
     private static long put(ServedStore node, String key, byte[] value) throws Exception {
-        return InProcessCluster.write(node, Command.put(key.getBytes(UTF_8), value));
+        return InProcessCluster.write(node, Commands.put(key.getBytes(UTF_8), value));
     }
 
     /** Starts a cluster that keeps little log for members that are away. */

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.SampleCommand;
@@ -48,13 +49,13 @@ class ReleasedMessagesTest {
     @Test
     void answersAreUnderstoodBetweenVersions() {
         StoreException nobody = new StoreException(StoreException.Kind.NO_LEADER, "nobody leads");
-        assertAnswer(new CommandCodec.Answer.Committed(1L << 60), "010000000000000010");
-        assertAnswer(new CommandCodec.Answer.ConditionFailed(3, 1L << 50), "0203000000000000000400");
-        assertThat(CommandCodec.encode(new CommandCodec.Answer.Failed(nobody)))
+        assertAnswer(new Outcome.Committed(1L << 60), "010000000000000010");
+        assertAnswer(new Outcome.ConditionFailed(3, 1L << 50), "0203000000000000000400");
+        assertThat(CommandCodec.encode(new Outcome.Failed(nobody)))
                 .startsWith(bytes("0309004e4f5f4c45414445520c006e6f626f6479206c65616473"));
     }
 
-    private static void assertAnswer(CommandCodec.Answer answer, String released) {
+    private static void assertAnswer(Outcome answer, String released) {
         assertThat(CommandCodec.encode(answer)).startsWith(bytes(released));
         assertThat(CommandCodec.decodeAnswer(bytes(released))).isEqualTo(answer);
     }

@@ -5,7 +5,7 @@ import static dev.varve.server.http.HeadWriter.ascii;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.Problem;
-import dev.varve.service.Durability;
+import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
@@ -66,7 +66,7 @@ final class AnswerWriter {
 
     /** Encodes the answer to an increment: 200 with the new value, and the revision of the key. */
     ByteBuf counted(ByteBufAllocator allocator, boolean close, Exchange write) {
-        byte[] body = ascii(Long.toString(write.counters()[0]));
+        byte[] body = ascii(Long.toString(write.number(0)));
         head.begin(200);
         head.tag(write.revision());
         outcome(write);

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
@@ -10,7 +11,6 @@ import dev.varve.service.KeyValueService;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.Write;
 import java.time.Duration;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +47,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private final MemoryBudget memory;
     private final long leaseBytes;
     private final Write write = new Write();
+    private final BitSet operations = new BitSet();
 
     /** The changes that are increments, by their index. */
     private final BitSet increments = new BitSet();
@@ -143,6 +144,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     @Override
     public void put(byte[] key, byte[] value, Duration timeToLive) {
         add(key, value.length, COMPUTED_BYTES);
+        operations.set(write.size());
         write.put(key, value, timeToLive);
     }
 
@@ -150,6 +152,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     public void increment(byte[] key, long by) {
         add(key, COUNTER_BYTES_MAX, COMPUTED_BYTES);
         increments.set(write.size());
+        operations.set(write.size());
         write.increment(key, by);
     }
 
@@ -171,7 +174,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         add(end == null ? new byte[0] : end, 0, ENTRY_BYTES);
         RangeQuery range = prefix == null ? RangeQuery.between(bound(start), bound(end)) : RangeQuery.prefix(prefix);
         Parameters.requireBounds(range, all);
-        write.deleteRange(range);
+        write.deleteRange(range.asked());
     }
 
     /** An empty bound is none, as in {@link Parameters#rangeToDelete}. */
@@ -221,5 +224,10 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private static ProblemException malformed(String detail) {
         return new ProblemException(
                 ErrorCode.MALFORMED_BODY, detail, "Correct the batch and send it again; nothing was changed.");
+    }
+
+    /** The indexes of the changes that are operations, and so have a result. */
+    BitSet operations() {
+        return operations;
     }
 }

@@ -3,13 +3,13 @@ package dev.varve.server.http;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -50,9 +50,10 @@ final class BatchEndpoint {
         }
         int changes = write.size();
         BitSet increments = batch.increments();
+        BitSet operations = batch.operations();
         return new WriteAnswer(
                 (answers, allocator, close, exchange) ->
-                        results(answers, allocator, close, exchange, changes, increments),
+                        results(answers, allocator, close, exchange, changes, increments, operations),
                 UNMET,
                 true,
                 true);
@@ -64,20 +65,20 @@ final class BatchEndpoint {
             boolean close,
             Exchange exchange,
             int changes,
-            BitSet increments) {
+            BitSet increments,
+            BitSet operations) {
         StringBuilder json = new StringBuilder(64 + 3 * changes);
         json.append("{\"revision\":\"")
                 .append(answers.token(exchange.revision()))
                 .append("\",\"results\":[");
-        int counter = 0;
+        int operation = 0;
         for (int i = 0; i < changes; i++) {
             json.append(i == 0 ? "{" : ",{");
             if (increments.get(i)) {
-                json.append("\"value\":\"")
-                        .append(exchange.counters()[counter++])
-                        .append('"');
+                json.append("\"value\":\"").append(exchange.number(operation)).append('"');
             }
             json.append('}');
+            operation += operations.get(i) ? 1 : 0;
         }
         return answers.results(
                 allocator,

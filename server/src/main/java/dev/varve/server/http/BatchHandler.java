@@ -1,10 +1,10 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.Refusals;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -110,7 +110,7 @@ final class BatchHandler {
 
     private Parsed parse(byte[] json, Form form, long leaseBytes) {
         ServerContext server = connection.server();
-        BatchBuilder batch = new BatchBuilder(server.service(), server.limits(), largeRequests(), leaseBytes);
+        BatchBuilder batch = new BatchBuilder(server.keys(), server.limits(), largeRequests(), leaseBytes);
         Problem problem;
         try {
             WriteAnswer answer = form.parse(json, batch);

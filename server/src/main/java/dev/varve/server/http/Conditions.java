@@ -1,10 +1,10 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.RevisionToken;
-import dev.varve.service.Write;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.util.Comparator;
 import java.util.Iterator;

@@ -1,25 +1,25 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.operations.Result;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.PendingAnswer;
-import dev.varve.service.Durability;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
+import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The answer to a write, or any other answer without content, such as an error. */
 final class Exchange extends PendingAnswer implements WriteOutcome {
 
-    private static final long[] NO_COUNTERS = {};
-
     private final Request request;
     private final @Nullable Durability asked;
     private final WriteAnswer form;
     private long revision;
-    private long[] counters = NO_COUNTERS;
+    private List<Result> results = List.of();
     private long presentRevision;
 
     /**
@@ -38,9 +38,9 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
     }
 
     @Override
-    public void committed(long committedRevision, long[] newValues) {
+    public void committed(long committedRevision, List<Result> found) {
         revision = committedRevision;
-        counters = newValues;
+        results = found;
         complete(null);
     }
 
@@ -70,9 +70,9 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
         return revision;
     }
 
-    /** The new values of the counters that the write has incremented, in their order. */
-    long[] counters() {
-        return counters;
+    /** The number in the result of one of the operations of the write, such as the new value of a counter. */
+    long number(int operation) {
+        return results.get(operation).number();
     }
 
     /** Encodes the answer. */

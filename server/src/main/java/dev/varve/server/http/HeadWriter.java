@@ -1,7 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.Headers;
-import dev.varve.service.Durability;
+import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;

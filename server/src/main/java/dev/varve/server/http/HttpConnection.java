@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.Connection;
@@ -8,11 +9,10 @@ import dev.varve.server.net.Intake;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RemoteClient;
-import dev.varve.service.Durability;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
+import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -169,7 +169,7 @@ final class HttpConnection extends Connection {
         }
         Exchange exchange = new Exchange(this, request, reader.takeLease(), terms.durability(), form);
         enqueue(exchange);
-        server().service().write(request.caller(), write, terms, exchange);
+        server().keys().write(request.caller(), write, terms, exchange);
     }
 
     /** Answers with an error. */

@@ -8,6 +8,7 @@ import static dev.varve.protocol.QueryParameters.KEY64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TTL;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Problem;
@@ -15,7 +16,6 @@ import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
 import java.time.Duration;
 import java.util.List;
@@ -96,6 +96,6 @@ final class KeyEndpoints {
             HttpConnection connection, Conditions.@Nullable OfWrite condition, Write write, byte[] key) {
         return condition == null
                 ? write
-                : condition.addTo(write, key, connection.server().service());
+                : condition.addTo(write, key, connection.server().keys());
     }
 }

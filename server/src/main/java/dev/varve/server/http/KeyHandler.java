@@ -66,9 +66,9 @@ final class KeyHandler implements ValueReader, RangeReader {
         form = answer;
         tags.clear();
         if (next.headOnly()) {
-            connection.server().service().length(next.caller(), key, terms, this);
+            connection.server().keys().length(next.caller(), key, terms, this);
         } else {
-            connection.server().service().get(next.caller(), key, terms, this);
+            connection.server().keys().get(next.caller(), key, terms, this);
         }
     }
 
@@ -84,7 +84,7 @@ final class KeyHandler implements ValueReader, RangeReader {
     void range(Request next, RangeQuery range, ReadTerms terms, RangeAnswer answer) {
         request = next;
         rangeForm = answer;
-        connection.server().service().range(next.caller(), range, terms, this);
+        connection.server().keys().range(next.caller(), range, terms, this);
     }
 
     // ---- Called by the service ----

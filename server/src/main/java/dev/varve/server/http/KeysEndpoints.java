@@ -17,6 +17,7 @@ import static dev.varve.protocol.QueryParameters.START;
 import static dev.varve.protocol.QueryParameters.START64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.Routes;
@@ -24,7 +25,6 @@ import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +82,6 @@ final class KeysEndpoints {
         RangeQuery range = parameters.rangeToDelete();
         WriteTerms terms = parameters.writes();
         return (connection, request, body) ->
-                connection.submit(request, new Write().deleteRange(range), terms, DELETED);
+                connection.submit(request, new Write().deleteRange(range.asked()), terms, DELETED);
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
@@ -9,7 +10,6 @@ import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.Write;
 import dev.varve.service.WriteTerms;
 import java.util.List;
 

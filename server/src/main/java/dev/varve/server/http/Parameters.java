@@ -1,18 +1,18 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Consistency;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.service.Caller;
-import dev.varve.service.Consistency;
-import dev.varve.service.Durability;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteTerms;
+import dev.varve.storage.Durability;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.function.BiFunction;

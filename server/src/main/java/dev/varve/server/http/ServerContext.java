@@ -7,7 +7,6 @@ import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
-import dev.varve.service.KeyValueService;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
@@ -31,11 +30,6 @@ final class ServerContext extends PortContext {
         super(limits, security);
         this.readPool = readPool;
         this.network = network;
-    }
-
-    /** Reads and writes keys. The store must be open; see {@link #awaited}. */
-    KeyValueService service() {
-        return keys();
     }
 
     /** Follows the changes of keys. The store must be open; see {@link #awaited}. */

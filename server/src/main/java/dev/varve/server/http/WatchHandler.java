@@ -210,7 +210,7 @@ final class WatchHandler implements Watcher {
     }
 
     private long incarnation() {
-        return connection.server().service().incarnation();
+        return connection.server().keys().incarnation();
     }
 
     private String token(long revision) {

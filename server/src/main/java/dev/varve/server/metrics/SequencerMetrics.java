@@ -18,6 +18,18 @@ final class SequencerMetrics {
                         "Bytes of keys and values in writes that are not answered yet.",
                         stats.bytesInFlight()),
                 Snapshots.gauge("varve_commands_waiting", "Writes whose conditions are not decided yet.", (long)
-                        stats.waitingCommands()));
+                        stats.waitingCommands()),
+                Snapshots.gauge(
+                        "varve_keys_with_deadline",
+                        "Keys that will expire, as the leader's last sweep has counted them.",
+                        stats.expiry().keys()),
+                Snapshots.counter(
+                        "varve_expired_keys",
+                        "Keys that this node has deleted at their deadline, as the leader.",
+                        stats.expiry().expired()),
+                Snapshots.gauge(
+                        "varve_expiry_backlog_seconds",
+                        "How long ago the earliest key expired that the leader has not deleted yet.",
+                        stats.expiry().backlogMicros() / 1e6));
     }
 }

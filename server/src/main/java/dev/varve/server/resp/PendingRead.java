@@ -1,8 +1,8 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
-import dev.varve.service.Consistency;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

@@ -1,11 +1,12 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.Write;
+import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -100,15 +101,25 @@ record Plan(List<Operation> operations, Reply reply) {
         return set.only() == Operation.Set.Only.ALWAYS && set.expiry().equals(Expiry.NEVER) && !set.returnsOld();
     }
 
-    /** Returns the same write without operations, or null if it depends on old values. */
+    /**
+     * Returns the same write without operations, or null if it depends on old values. Nodes of every version can do it.
+     *
+     * @param watches whether it gets conditions. Those of a plain write need the right to write their keys
+     */
     @Nullable
-    Write plainWrite(SizeLimits limits) {
+    Write plainWrite(SizeLimits limits, boolean watches) {
         Write write = new Write();
+        if (operations.getFirst().deletesAll() && operations.stream().allMatch(Operation.DeleteAll.class::isInstance)) {
+            return write.deleteRange(KeyRange.all());
+        }
+        if (watches) {
+            return null;
+        }
         if (operations.size() == 1
                 && operations.getFirst() instanceof Operation.Delete delete
                 && delete.keysWithValue().isEmpty()
                 && delete.key().length <= limits.keyBytesMax()) {
-            return write.delete(delete.key()).ifExists(delete.key()); // Nodes of every version can do this.
+            return write.delete(delete.key()).ifExists(delete.key());
         }
         for (Operation operation : operations) {
             if (!(operation instanceof Operation.Set set) || !isPlain(set)) {
@@ -122,7 +133,7 @@ record Plan(List<Operation> operations, Reply reply) {
     /** Returns whether the command changes nothing, so that any node can carry it out. */
     boolean onlyReads() {
         for (Operation operation : operations) {
-            if (!(operation instanceof Operation.Get)) {
+            if (!operation.onlyReads()) {
                 return false;
             }
         }

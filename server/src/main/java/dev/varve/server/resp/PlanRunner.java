@@ -1,18 +1,14 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.service.Caller;
-import dev.varve.service.Consistency;
-import dev.varve.service.KeyState;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
-import dev.varve.service.StatesReader;
-import dev.varve.service.Write;
-import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -67,7 +63,7 @@ final class PlanRunner {
             share(request.within(WRITE_NANOS), plan, set);
             return;
         }
-        Write plain = watched.isEmpty() ? plan.plainWrite(connection.server().limits()) : null;
+
         if (plan.operations().isEmpty()) {
             connection.answer(
                     request,
@@ -75,33 +71,26 @@ final class PlanRunner {
         } else if (plan.onlyReads() && watched.isEmpty()) {
             read(request, plan);
         } else {
-            write(request.within(WRITE_NANOS), plan, plain, watched);
+            write(request.within(WRITE_NANOS), plan, watched);
         }
     }
 
     private void runInTurn(Request request, Plan plan, Map<byte[], Long> watched) {
         try {
-            Write plain =
-                    watched.isEmpty() ? plan.plainWrite(connection.server().limits()) : null;
-            write(request.until(connection.loop().now() + WRITE_NANOS), plan, plain, watched);
+
+            write(request.until(connection.loop().now() + WRITE_NANOS), plan, watched);
         } catch (ServiceException e) {
             connection.fail(request, e);
         }
     }
 
-    private void write(Request request, Plan plan, @Nullable Write plain, Map<byte[], Long> watched) {
+    private void write(Request request, Plan plan, Map<byte[], Long> watched) {
         Caller caller = connection.login().caller(); // Before the reply is queued, since this can fail.
         submitShared();
-        if (plain != null) {
-            PlainReply reply = new PlainReply(connection, request, plan);
-            connection.enqueue(reply);
-            connection.server().keys().write(caller, plain, terms(request), reply);
-        } else {
-            TransactionReply reply = new TransactionReply(connection, caller, request, plan, watched);
-            int valueBytesMax = plan.returnsValues() ? values.add(reply) : Integer.MAX_VALUE;
-            connection.enqueue(reply);
-            reply.submit(valueBytesMax);
-        }
+        WriteReply reply = new WriteReply(connection, caller, request, plan, watched);
+        int valueBytesMax = plan.returnsValues() ? values.add(reply) : Integer.MAX_VALUE;
+        connection.enqueue(reply);
+        reply.submit(valueBytesMax);
     }
 
     private void share(Request request, Plan plan, Operation.Set set) {
@@ -113,7 +102,7 @@ final class PlanRunner {
             write = new SharedWrite(caller, terms(request));
             shared = write;
         }
-        PlainReply reply = new PlainReply(connection, request, plan);
+        WriteReply reply = new WriteReply(connection, caller, request, plan, Map.of());
         write.add(set, reply);
         connection.enqueue(reply);
         if (write.isFull()) {
@@ -126,11 +115,7 @@ final class PlanRunner {
         SharedWrite write = shared;
         shared = null;
         if (write != null) {
-            try {
-                connection.server().keys().write(write.caller(), write.write(), write.terms(), write);
-            } catch (ServiceException e) { // Such as a secret that has just expired.
-                write.failed(e);
-            }
+            connection.server().keys().write(write.caller(), write.write(), write.terms(), write);
         }
     }
 
@@ -139,19 +124,13 @@ final class PlanRunner {
     }
 
     private void read(Request request, Plan plan) {
-        List<Operation.Get> keys = new ArrayList<>(plan.operations().size());
-        plan.operations().forEach(operation -> keys.add((Operation.Get) operation));
-        new StatesReply(connection, request, keys) {
+        new ResultsReply(connection, request, plan.operations()) {
             @Override
-            public void states(List<@Nullable KeyState> states) {
-                List<Result> results = new ArrayList<>(states.size());
+            public void results(List<Result> results) {
                 int bytes = REPLY_BYTES;
-                for (KeyState state : states) {
-                    results.add(
-                            state == null
-                                    ? new Result(null, 0, null)
-                                    : new Result(null, state.deadlineMicros(), state.value()));
-                    bytes += state == null || state.value().length == 0 ? 0 : VALUE_HEAD_BYTES + state.value().length;
+                for (Result result : results) {
+                    byte[] value = result.value();
+                    bytes += value == null || value.length == 0 ? 0 : VALUE_HEAD_BYTES + value.length;
                 }
                 reply(
                         bytes,
@@ -160,54 +139,18 @@ final class PlanRunner {
         }.start(connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
     }
 
-    /** A read of some keys. */
-    abstract static class StatesReply extends PendingRead implements StatesReader {
+    /** The reply to operations that only read. */
+    abstract static class ResultsReply extends PendingRead implements ResultsReader {
+        private final List<Operation> operations;
 
-        private final List<Operation.Get> keys;
-
-        StatesReply(RespConnection connection, Request request, List<Operation.Get> keys) {
+        ResultsReply(RespConnection connection, Request request, List<Operation> operations) {
             super(connection, request);
-            this.keys = keys;
+            this.operations = operations;
         }
 
         @Override
         final void begin(ReadTerms terms) {
-            connection().server().keys().states(connection().login().caller(), keys, terms, this);
-        }
-    }
-
-    /** The reply to a write that does not depend on the old value. */
-    static final class PlainReply extends RespConnection.Reply implements WriteOutcome {
-
-        private final RespServer server;
-        private final Plan plan;
-        private boolean made = true;
-
-        PlainReply(RespConnection connection, Request request, Plan plan) {
-            super(connection, request, connection.reader().takeLease());
-            this.server = connection.server();
-            this.plan = plan;
-        }
-
-        @Override
-        public void committed(long revision, long[] counters) {
-            complete(null);
-        }
-
-        @Override
-        public void conditionFailed(int condition, long keyRevision) {
-            made = false;
-            complete(null);
-        }
-
-        @Override
-        public void failed(ServiceException failure) {
-            complete(Errors.problem(failure));
-        }
-
-        @Override
-        void write(RespWriter out) {
-            plan.reply().write(plan.done(made), server.now(), out);
+            connection().server().keys().read(connection().login().caller(), operations, terms, this);
         }
     }
 }

@@ -315,7 +315,7 @@ final class RespConnection extends Connection {
                     reply.request(),
                     problem.code());
         }
-        if (reply instanceof TransactionReply write && write.plan().returnsValues()) {
+        if (reply instanceof WriteReply write && write.plan().returnsValues()) {
             plans.values().remove(write);
         }
         if (reply.request().silent()) {

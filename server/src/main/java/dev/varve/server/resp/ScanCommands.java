@@ -1,7 +1,7 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.service.Caller;
-import dev.varve.service.Consistency;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

@@ -1,9 +1,9 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.service.Caller;
-import dev.varve.service.Consistency;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import java.nio.charset.StandardCharsets;
@@ -217,6 +217,7 @@ final class ServerCommands {
                         .server()
                         .keys()
                         .replicas(
+                                connection.login().caller(),
                                 wanted <= certain ? 0 : wanted,
                                 until,
                                 terms,

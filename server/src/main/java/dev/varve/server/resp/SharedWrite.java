@@ -1,10 +1,11 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.Write;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import java.util.ArrayList;
@@ -17,7 +18,7 @@ final class SharedWrite implements WriteOutcome {
     private static final int ENTRIES_MAX = 64;
 
     private final Write write = new Write();
-    private final List<PlanRunner.PlainReply> replies = new ArrayList<>();
+    private final List<WriteReply> replies = new ArrayList<>();
     private final Caller caller;
     private final WriteTerms terms;
 
@@ -36,7 +37,7 @@ final class SharedWrite implements WriteOutcome {
                 && (bytes + SizeLimits.CHANGE_BYTES) <= limits.writeBytesMax() / ENTRIES_MAX;
     }
 
-    void add(Operation.Set set, PlanRunner.PlainReply reply) {
+    void add(Operation.Set set, WriteReply reply) {
         write.put(set.key(), set.value());
         replies.add(reply);
     }
@@ -59,8 +60,8 @@ final class SharedWrite implements WriteOutcome {
     }
 
     @Override
-    public void committed(long revision, long[] counters) {
-        replies.forEach(reply -> reply.committed(revision, counters));
+    public void committed(long revision, List<Result> results) {
+        replies.forEach(reply -> reply.committed(revision, results));
     }
 
     @Override

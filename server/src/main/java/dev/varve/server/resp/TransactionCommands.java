@@ -1,14 +1,13 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
-import dev.varve.service.Consistency;
-import dev.varve.service.KeyState;
+import dev.varve.commands.operations.Result;
 import dev.varve.service.ServiceException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /** The commands that carry out several others as one write. */
 final class TransactionCommands {
@@ -45,16 +44,16 @@ final class TransactionCommands {
             throw new CommandException("ERR WATCH inside MULTI is not allowed");
         }
         List<byte[]> keys = arguments.keysFrom(1);
-        new PlanRunner.StatesReply(
+        new PlanRunner.ResultsReply(
                 connection,
                 request,
-                keys.stream().map(Operation.Get::withoutValue).toList()) {
+                keys.stream().<Operation>map(Operation.Revision::new).toList()) {
             @Override
-            public void states(List<@Nullable KeyState> states) {
+            public void results(List<Result> revisions) {
                 try {
                     for (int i = 0; i < keys.size(); i++) {
-                        KeyState state = states.get(i);
-                        queue.watch(keys.get(i), state == null ? 0 : state.revision());
+
+                        queue.watch(keys.get(i), revisions.get(i).number());
                     }
                 } catch (CommandException e) {
                     reply(REPLY_BYTES, out -> out.error(e.reply()));

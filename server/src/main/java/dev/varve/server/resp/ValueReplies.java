@@ -27,7 +27,7 @@ final class ValueReplies {
     /** A postponed write cannot take effect, so it has no deadline at which its outcome would be unknown. */
     private static final long NEVER_NANOS = TimeUnit.DAYS.toNanos(365);
 
-    private record Postponed(TransactionReply reply, int valueBytes, long sinceNanos) {}
+    private record Postponed(WriteReply reply, int valueBytes, long sinceNanos) {}
 
     private final RespConnection connection;
     private final Set<ByteBuffer> keys = new HashSet<>();
@@ -50,21 +50,21 @@ final class ValueReplies {
     }
 
     /** Adds a write whose reply is not queued yet. Returns the limit with which it is submitted. */
-    int add(TransactionReply write) {
+    int add(WriteReply write) {
         allKeys |= deletesAll(write.plan());
         keysOf(write.plan(), write.watched()).forEach(keys::add);
         return connection.allAnswered() ? PendingRead.SMALL_BYTES_MAX : PIPELINED_BYTES_MAX;
     }
 
     /** Removes a write whose reply is being sent. */
-    void remove(TransactionReply write) {
+    void remove(WriteReply write) {
         allKeys &= !deletesAll(write.plan());
         keysOf(write.plan(), write.watched()).forEach(keys::remove);
         connection.backlog().arrived();
     }
 
     private static boolean deletesAll(Plan plan) {
-        return plan.operations().stream().anyMatch(Operation.DeleteAll.class::isInstance);
+        return plan.operations().stream().anyMatch(Operation::deletesAll);
     }
 
     private static Stream<ByteBuffer> keysOf(Plan plan, Map<byte[], Long> watched) {
@@ -74,7 +74,7 @@ final class ValueReplies {
     }
 
     /** Takes a write that was not made, because its reply needs so much memory. */
-    void postpone(TransactionReply reply, int valueBytes) {
+    void postpone(WriteReply reply, int valueBytes) {
         if (closed || reply.problem() != null) { // Its deadline has passed.
             giveUp(reply);
             return;
@@ -116,7 +116,7 @@ final class ValueReplies {
         postponed.clear();
     }
 
-    private static void giveUp(TransactionReply reply) {
+    private static void giveUp(WriteReply reply) {
         reply.failed(new ServiceException(
                 ServiceException.Kind.OVERLOADED,
                 "no memory became free for the reply (--memory); nothing was changed"));

@@ -1,8 +1,8 @@
 package dev.varve.service.backup;
 
+import dev.varve.commands.Consistency;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupProgress;
-import dev.varve.replication.group.Consistency;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;

@@ -1,6 +1,6 @@
 package dev.varve.service.watch;
 
-import dev.varve.replication.group.Consistency;
+import dev.varve.commands.Consistency;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.StoreException;

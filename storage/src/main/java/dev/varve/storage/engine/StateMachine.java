@@ -69,6 +69,7 @@ public final class StateMachine implements Closeable {
     private final Damages damages;
     private final Upkeep upkeep = new Upkeep();
     private final UserChanges users = new UserChanges();
+    private final NewDeadlines newDeadlines = new NewDeadlines();
     private final StateCopies copies;
     private final Holds holds;
 
@@ -116,6 +117,7 @@ public final class StateMachine implements Closeable {
                 apply(first, log.append(List.of(first))[0]);
             }
             users.publish(visible, applier.applied().revision());
+            newDeadlines.published();
             ValueSegments valueSegments = new ValueSegments(
                     environment.files(),
                     directory.path(),
@@ -193,6 +195,7 @@ public final class StateMachine implements Closeable {
     /** Makes everything that has been applied visible. */
     public void publish() {
         users.publish(visible, applier.applied().revision());
+        newDeadlines.published();
         flushDeletes();
     }
 
@@ -220,6 +223,7 @@ public final class StateMachine implements Closeable {
         }
         ClusterLevel.check(level, "the store");
         users.applying(frame);
+        newDeadlines.applying(frame);
     }
 
     /** Flushes everything that has been applied, and waits for that and for the memtables that are frozen meanwhile. */
@@ -282,6 +286,11 @@ public final class StateMachine implements Closeable {
      */
     public @Nullable IndexEntry entry(int keyspace, byte[] key, boolean resident) throws IOException {
         return visible.entry(keyspace, key, resident);
+    }
+
+    /** The deadlines that have become visible. */
+    public NewDeadlines newDeadlines() {
+        return newDeadlines;
     }
 
     /** The last revision that readers see. */

@@ -27,8 +27,11 @@ public final class ClusterLevel {
     /** Allows transactions, which the leader computes. */
     public static final int TRANSACTIONS = 3;
 
+    /** A key is absent from its deadline on, and not only when the leader has deleted it. */
+    public static final int EXPIRY = 4;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = TRANSACTIONS;
+    public static final int HIGHEST = EXPIRY;
 
     private static final byte KIND = 5;
 
@@ -39,6 +42,7 @@ public final class ClusterLevel {
         return switch (level) {
             case 0 -> "0.1.0";
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
+            case EXPIRY -> "0.3.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }

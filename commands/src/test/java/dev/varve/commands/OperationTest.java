@@ -1,9 +1,19 @@
-package dev.varve.commands.operations;
+package dev.varve.commands;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Numbers;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Result.Failure;
+import dev.varve.commands.operations.StoredValue;
+import dev.varve.commands.operations.Times;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Entry;
+import dev.varve.storage.WriteBatch;
 import java.math.BigDecimal;
 import java.util.HashMap;
 import java.util.List;
@@ -12,7 +22,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-class EvaluationTest {
+/** What each operation does, through a sequencer. Each run begins with the keys that were given. */
+class OperationTest {
 
     /** The wall clock is five seconds ahead of cluster time. */
     private static final Times NOW = new Times(1_000_000_000, 1_005_000_000);
@@ -33,24 +44,40 @@ class EvaluationTest {
         store.put(key, new StoredValue(bytes(value), deadline));
     }
 
-    private Evaluation.Outcome run(Operation... operations) {
-        return Evaluation.run(
-                List.of(operations),
-                key -> store.get(text(key)),
-                NOW,
-                new ValueLimits(VALUE_BYTES_MAX, 4 * VALUE_BYTES_MAX));
+    /** @param changes as text: {@code value@deadline}, or {@code deleted} */
+    private record Ran(List<Result> results, Map<String, String> changes) {}
+
+    private Ran run(Operation... operations) {
+        FakeLog log = new FakeLog();
+        WriteSequencer sequencer = new WriteSequencer(log, log, Runnable::run, SequencerLimits.defaults());
+        store.forEach((key, value) -> sequencer.submit(
+                Commands.write(
+                        value.deadlineMicros() == 0
+                                ? new WriteBatch().put(bytes(key), value.bytes())
+                                : new WriteBatch().put(bytes(key), value.bytes(), value.deadlineMicros())),
+                Durability.MAJORITY,
+                new Answer()));
+        log.commitAll();
+        log.limits = new ValueLimits(VALUE_BYTES_MAX, 4 * VALUE_BYTES_MAX);
+        log.timeMicros = NOW.clusterMicros();
+        log.wallAheadMicros = NOW.wallMicros() - NOW.clusterMicros();
+        Answer answer = new Answer();
+        sequencer.submit(Commands.transact(operations), Durability.MAJORITY, answer);
+        log.commitAll();
+        Map<String, String> changes = new TreeMap<>();
+        store.keySet().stream()
+                .filter(key -> log.applied(bytes(key)) == null)
+                .forEach(key -> changes.put(key, "deleted"));
+        for (Entry entry : log.entries()) {
+            if (entry.revision() == answer.committed) {
+                changes.put(String.valueOf(text(entry.key())), text(entry.value()) + "@" + log.deadline(entry.key()));
+            }
+        }
+        return new Ran(answer.results, changes);
     }
 
-    /** Returns the changes as text: {@code value@deadline}, or {@code deleted}. */
-    private static Map<String, String> changes(Evaluation.Outcome outcome) {
-        Map<String, String> changes = new TreeMap<>();
-        for (Evaluation.Change change : outcome.changes()) {
-            StoredValue now = change.now();
-            changes.put(
-                    String.valueOf(text(change.key())),
-                    now == null ? "deleted" : text(now.bytes()) + "@" + now.deadlineMicros());
-        }
-        return changes;
+    private static Map<String, String> changes(Ran outcome) {
+        return outcome.changes();
     }
 
     private static Operation.Set set(String key, String value) {
@@ -62,8 +89,7 @@ class EvaluationTest {
         given("k", "v", 0);
         Expiry past = Expiry.at(-Long.MAX_VALUE);
 
-        Evaluation.Outcome outcome =
-                run(new Operation.Expire(bytes("k"), past, Operation.Expire.Deadlines.ALWAYS, null));
+        Ran outcome = run(new Operation.Expire(bytes("k"), past, Operation.Expire.Deadlines.ALWAYS, null));
 
         assertThat(changes(outcome)).containsExactly(Map.entry("k", "deleted"));
     }
@@ -72,7 +98,7 @@ class EvaluationTest {
     void eachOperationSeesWhatTheOnesBeforeDid() {
         given("n", "41", 7_000_000_000L);
 
-        Evaluation.Outcome outcome = run(
+        Ran outcome = run(
                 new Operation.Add(bytes("n"), 1),
                 new Operation.Get(bytes("n")),
                 new Operation.Append(bytes("n"), bytes("0")),
@@ -81,18 +107,6 @@ class EvaluationTest {
         assertThat(outcome.results()).extracting(Result::number).containsExactly(42L, 7_000_000_000L, 3L, 1L);
         assertThat(text(outcome.results().get(1).value())).isEqualTo("42");
         assertThat(changes(outcome)).isEqualTo(Map.of("m", "420@7000000000", "n", "deleted"));
-    }
-
-    /** Otherwise a write would end the key, without the event for that, and a read beside it would still find it. */
-    @Test
-    void aKeyWhoseDeadlineHasPassedIsThereUntilTheLeaderEndsIt() {
-        given("n", "41", 999_999_999);
-
-        Evaluation.Outcome outcome =
-                run(new Operation.Add(bytes("n"), 1), new Operation.Append(bytes("n"), bytes("0")));
-
-        assertThat(outcome.results()).extracting(Result::number).containsExactly(42L, 3L);
-        assertThat(changes(outcome)).isEqualTo(Map.of("n", "420@999999999"));
     }
 
     @Test
@@ -107,7 +121,7 @@ class EvaluationTest {
         given("text", "x", 0);
         given("large", Long.toString(Long.MAX_VALUE), 0);
 
-        Evaluation.Outcome outcome = run(
+        Ran outcome = run(
                 new Operation.Add(bytes("text"), 1),
                 new Operation.Add(bytes("large"), 1),
                 new Operation.AddDecimal(bytes("text"), BigDecimal.ONE),
@@ -156,8 +170,7 @@ class EvaluationTest {
     void aDeadlineThatHasPassedDeletesTheKey() {
         given("a", "1", 0);
         for (Expiry past : List.of(Expiry.in(0), Expiry.in(-Long.MAX_VALUE), Expiry.at(1))) {
-            Evaluation.Outcome outcome =
-                    run(new Operation.Expire(bytes("a"), past, Operation.Expire.Deadlines.ALWAYS, null));
+            Ran outcome = run(new Operation.Expire(bytes("a"), past, Operation.Expire.Deadlines.ALWAYS, null));
             assertThat(outcome.results().getFirst().number()).isEqualTo(1);
             assertThat(changes(outcome)).isEqualTo(Map.of("a", "deleted"));
         }
@@ -168,10 +181,9 @@ class EvaluationTest {
         given("a", "1", 0);
         given("b", "1", 0);
 
-        Evaluation.Outcome outcome = run(set("a", "2"), new Operation.DeleteAll(), set("b", "1"));
+        Ran outcome = run(set("a", "2"), new Operation.DeleteAll(), set("b", "1"));
 
-        assertThat(outcome.deletesAll()).isTrue();
-        assertThat(changes(outcome)).isEqualTo(Map.of("b", "1@0"));
+        assertThat(changes(outcome)).isEqualTo(Map.of("a", "deleted", "b", "1@0"));
     }
 
     @Test

@@ -1,10 +1,8 @@
-package dev.varve.service;
+package dev.varve.commands;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.ComputedChange;
-import dev.varve.commands.Condition;
-import dev.varve.commands.RepeatedKey;
-import dev.varve.commands.Sender;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,15 +11,17 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes that are made together, under one revision, if all conditions hold. If several changes have the same key,
- * the last one counts. The arrays are kept, not copied: they must not change until the outcome is reported. Not
- * thread-safe.
+ * Builds a {@link Command}: changes that are made together, under one revision, if all conditions hold. If several
+ * plain changes have the same key, the last one counts. The arrays are kept, not copied: they must not change until the
+ * outcome is reported. Not thread-safe.
  */
 public final class Write {
 
     private final WriteBatch changes = new WriteBatch();
-    private List<ComputedChange> computed = List.of();
+    private List<Operation> operations = List.of();
     private List<Condition> conditions = List.of();
+    private Command.OnFailure onFailure = Command.OnFailure.ABORT;
+    private int resultBytesMax = Integer.MAX_VALUE;
 
     /** Sets the value of a key. */
     public Write put(byte[] key, byte[] value) {
@@ -29,18 +29,30 @@ public final class Write {
         return this;
     }
 
-    /** Sets the value of a key that ends after a time. */
+    /** Sets the value of a key that expires after a time. */
     public Write put(byte[] key, byte[] value, Duration timeToLive) {
-        return compute(new ComputedChange.ExpiringPut(key, value, TimeUnit.MICROSECONDS.convert(timeToLive)));
+        return add(new Operation.Set(key, value, Expiry.in(TimeUnit.MICROSECONDS.convert(timeToLive))));
     }
 
-    /** Adds a number to a counter. The outcome has its new value. */
+    /** Adds a number to a counter. The result has its new value. */
     public Write increment(byte[] key, long by) {
-        return compute(new ComputedChange.Increment(key, by));
+        return add(new Operation.Add(key, by));
     }
 
-    private Write compute(ComputedChange change) {
-        computed = with(computed, change);
+    /** Adds an operation. The outcome has a result for each one, also for each increment and each expiring put. */
+    public Write add(Operation operation) {
+        operations = with(operations, operation);
+        return this;
+    }
+
+    /**
+     * Lets the other operations take effect if one fails.
+     *
+     * @param bytesMax how many bytes of results the sender has memory for
+     */
+    public Write continueOnFailure(int bytesMax) {
+        onFailure = Command.OnFailure.CONTINUE;
+        resultBytesMax = bytesMax;
         return this;
     }
 
@@ -50,9 +62,9 @@ public final class Write {
         return this;
     }
 
-    /** Deletes every key between the bounds of a range, whatever its limit and its order are. */
-    public Write deleteRange(RangeQuery range) {
-        changes.deleteRange(range.asked());
+    /** Deletes every key of a range. */
+    public Write deleteRange(KeyRange range) {
+        changes.deleteRange(range);
         return this;
     }
 
@@ -66,11 +78,7 @@ public final class Write {
         return onlyIf(new Condition.Absent(key));
     }
 
-    /**
-     * Adds the condition that a certain write was the last one of a key.
-     *
-     * @param revision from {@link KeyValueService#revisionOf}
-     */
+    /** Adds the condition that a certain write was the last one of a key. */
     public Write ifRevision(byte[] key, long revision) {
         return onlyIf(new Condition.RevisionIs(key, revision));
     }
@@ -82,16 +90,17 @@ public final class Write {
 
     /** A key that is changed more than once, perhaps as part of a range; null if there is none. */
     public byte @Nullable [] repeatedKey() {
-        return RepeatedKey.of(changes.mutations(), computed);
+        return RepeatedKey.of(changes.mutations(), operations);
     }
 
     /** The number of changes. */
     public int size() {
-        return changes.size() + computed.size();
+        return changes.size() + operations.size();
     }
 
-    Command command(Sender sender) {
-        return new Command(conditions, changes, computed, null, sender, null);
+    /** Returns the command. It shares the plain changes with this builder. */
+    public Command command(Sender sender) {
+        return new Command(conditions, changes, operations, onFailure, resultBytesMax, null, sender, null);
     }
 
     private Write onlyIf(Condition condition) {

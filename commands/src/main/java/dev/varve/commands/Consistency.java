@@ -1,4 +1,4 @@
-package dev.varve.replication.group;
+package dev.varve.commands;
 
 /** How current the data of a read must be. */
 public enum Consistency {

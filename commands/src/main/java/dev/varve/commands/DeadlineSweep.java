@@ -1,0 +1,98 @@
+package dev.varve.commands;
+
+import dev.varve.storage.KeyVersion;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the deadline rows that no key needs. A plain put or delete reads nothing, so it leaves the row of its key in
+ * place, perhaps for a year. The sweep walks all rows piece by piece, and counts those that are needed. It takes a
+ * fiftieth of the time of one thread, and half of it where many rows are stale. Used by one thread, that of
+ * {@link KeyExpiry}.
+ */
+final class DeadlineSweep {
+
+    /** The least time from the end of one pass to the next. A pass begins only if something was written. */
+    static final long PASS_MICROS = 10_000_000;
+
+    private static final int IDLE_FACTOR = 50;
+
+    /** The sweep hurries if one in so many rows is stale. */
+    private static final int HURRY_DIVISOR = 8;
+
+    private static final long PAUSE_MICROS_MAX = 5_000_000;
+
+    private final StateReader state;
+
+    /** The next row to look at; null between passes. */
+    private byte @Nullable [] from;
+
+    /** The revision at which the last pass began. */
+    private long revision = -1;
+
+    private long counted;
+    private long dueMicros;
+
+    /** The keys with a deadline that the last complete pass has found. */
+    private volatile long keys;
+
+    DeadlineSweep(StateReader state) {
+        this.state = state;
+    }
+
+    long keys() {
+        return keys;
+    }
+
+    /** Returns the cluster time at which {@link #step} is due. */
+    long dueMicros() {
+        return dueMicros;
+    }
+
+    /** Forgets all that it knows, since the store has no rows or this node does not lead. */
+    void reset() {
+        from = null;
+        revision = -1;
+        keys = 0;
+        dueMicros = 0;
+    }
+
+    /** Looks at the next rows, and returns the stale ones. May read the disk. */
+    List<byte[]> step(int rowsMax) {
+        long begin = state.clusterMicros();
+        boolean waits = dueMicros == 0 || (from == null && revision == state.revision());
+        dueMicros = begin + PASS_MICROS;
+        if (waits) {
+            return List.of();
+        }
+        if (from == null) {
+            from = DeadlineRow.of(begin);
+            revision = state.revision();
+            counted = 0;
+        }
+        List<byte[]> rows = state.noteKeys(from, DeadlineRow.END, rowsMax);
+        List<byte[]> stale = rows.stream().filter(this::isStale).toList();
+        counted += rows.size() - stale.size();
+        if (rows.size() < rowsMax) {
+            from = null;
+            keys = counted;
+        } else {
+            from = DeadlineRow.after(rows.getLast());
+            long now = state.clusterMicros();
+            int factor = stale.size() >= rowsMax / HURRY_DIVISOR ? 1 : IDLE_FACTOR;
+            dueMicros = now + Math.min(PAUSE_MICROS_MAX, factor * (now - begin));
+        }
+        return stale;
+    }
+
+    private boolean isStale(byte[] row) {
+        try {
+            KeyVersion version = Objects.requireNonNull(state.version(DeadlineRow.key(row), false));
+            return version.deadlineMicros() != DeadlineRow.deadlineMicros(row);
+        } catch (StoreException e) {
+            return false; // Damage is reported elsewhere, and must not stop the sweep.
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.Result;
+import dev.varve.storage.PreparedWrite;
+import dev.varve.storage.WriteBatch;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a command writes, encoded for the log of one epoch.
+ *
+ * @param changes the changes of keys, as later commands must see them
+ * @param note the row that remembers the request, or null if the command has no name
+ * @param results the results of the operations
+ * @param refusal the failed condition, if the write only remembers that; else null
+ * @param earliestMicros the earliest deadline that gets a row, or the largest number
+ * @param expired how many keys are deleted because they have expired
+ */
+record Effects(
+        WriteBatch changes,
+        @Nullable RequestRecord note,
+        Proposer proposer,
+        PreparedWrite write,
+        List<Result> results,
+        Outcome.@Nullable ConditionFailed refusal,
+        long earliestMicros,
+        int expired) {
+
+    /** The effects of a command that has applied no operations. */
+    Effects(
+            WriteBatch changes,
+            @Nullable RequestRecord note,
+            Proposer proposer,
+            PreparedWrite write,
+            Outcome.@Nullable ConditionFailed refusal) {
+        this(changes, note, proposer, write, List.of(), refusal, Long.MAX_VALUE, 0);
+    }
+
+    /** Returns the outcome of the command, whose write has this revision. */
+    Outcome outcome(long revision) {
+        return refusal != null ? refusal : new Outcome.Committed(revision, results);
+    }
+}

@@ -1,0 +1,47 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.storage.Entry;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The time up to which deadlines have passed. It is a row of the system keyspace, so it has its place in the order of
+ * writes, and all nodes agree on it at each revision: {@code docs/decisions/0025-the-log-decides-what-has-expired.md}.
+ * As an operation, it makes the sequencer write the row, unless the row has this time already.
+ *
+ * @param micros cluster time
+ */
+record ExpiryTime(long micros) implements Operation, SystemRows {
+
+    /** The key of the row. */
+    static final byte[] KEY = {8};
+
+    /** Returns the time in the row, or 0 if there is none. */
+    static long of(@Nullable Entry row) {
+        return row == null ? 0 : ByteBuffer.wrap(row.value()).getLong();
+    }
+
+    @Override
+    public List<byte[]> keys() {
+        return List.of();
+    }
+
+    @Override
+    public Result apply(KeyView view) {
+        ((WriteView) view).prior().passTime(micros);
+        return Result.of(true);
+    }
+
+    @Override
+    public FrameEncoder addTo(FrameEncoder frames) {
+        byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(micros).array();
+        return frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, KEY, value);
+    }
+}

@@ -1,0 +1,140 @@
+package dev.varve.commands;
+
+import dev.varve.storage.Cursor;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Store;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+
+/**
+ * Hides keys whose deadline has passed from readers, until {@link KeyExpiry} has deleted them. The log decides, not a
+ * clock: a key is absent at a revision if it has a {@link DeadlineRow}, and the {@link ExpiryTime} has reached that.
+ *
+ * <p>A reader that meets a deadline asks {@link #mayBeOverdue}, which costs a look at the clock. Only if so, it lets
+ * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through {@link #live}. A stale
+ * read never waits, and goes by the clock of its node. Thread-safe.
+ */
+public final class OverdueKeys {
+
+    private final StateMachine state;
+    private final NoteReader notes;
+    private final boolean alwaysHidden;
+
+    /** False until the leader has told its time. Before, the clock of a member may lack the time that it was off. */
+    private volatile boolean clockIsSet;
+
+    /** The time up to which a single server takes deadlines as passed, because it could not log that. */
+    private final AtomicLong assumedMicros = new AtomicLong();
+
+    /** Rows that the logged time has not reached have no earlier deadline, apart from the store's new ones. */
+    private volatile long earliestMicros;
+
+    private OverdueKeys(Store store, boolean alwaysHidden, boolean clockIsSet) {
+        this.state = store.state();
+        this.notes = new NoteReader(store);
+        this.alwaysHidden = alwaysHidden;
+        this.clockIsSet = clockIsSet;
+    }
+
+    /** Hides keys in the store of a member, once its cluster has the level at which all members do that. */
+    public static OverdueKeys ofMember(Store store) {
+        return new OverdueKeys(store, false, false);
+    }
+
+    /** Hides keys in a store without a cluster, if it has the level for that or may take it. */
+    static OverdueKeys ofSingle(Store store, int maxLevel) {
+        return new OverdueKeys(store, maxLevel >= ClusterLevel.EXPIRY, true);
+    }
+
+    /** Returns whether keys are absent from their deadline on. Otherwise they exist until they are deleted. */
+    public boolean areHidden() {
+        return alwaysHidden || state.clusterLevel() >= ClusterLevel.EXPIRY;
+    }
+
+    /** Returns whether a key with this deadline, 0 for none, may have expired. Never blocks. */
+    public boolean mayBeOverdue(long deadlineMicros, Consistency consistency) {
+        return deadlineMicros != 0 && deadlineMicros <= latestMicros(consistency);
+    }
+
+    /** Returns the latest deadline that may have passed. The logged time is never later. */
+    public long latestMicros(Consistency consistency) {
+        if (!areHidden()) {
+            return 0;
+        }
+        return clockIsSet || consistency == Consistency.STALE
+                ? state.log().clock().micros()
+                : Long.MAX_VALUE - 1;
+    }
+
+    /** Returns false if {@link #needsTime} would. Never blocks. */
+    public boolean mayNeedTime(long micros) {
+        return micros != 0 && Math.min(state.newDeadlines().earliest(), earliestMicros) <= micros;
+    }
+
+    /** Returns whether a key has a deadline up to a time that the logged time has not reached. May read the disk. */
+    public synchronized boolean needsTime(long micros) {
+        state.newDeadlines().take(deadline -> earliestMicros = Math.min(earliestMicros, deadline));
+        if (earliestMicros <= micros) {
+            long from = Math.max(earliestMicros, passedMicros(Long.MAX_VALUE) + 1);
+            List<byte[]> rows = notes.keys(DeadlineRow.of(from), DeadlineRow.END, 1);
+            earliestMicros = rows.isEmpty() ? Long.MAX_VALUE : DeadlineRow.deadlineMicros(rows.getFirst());
+        }
+        return earliestMicros <= micros;
+    }
+
+    /** Returns whether the store has deadline rows. May read the disk. */
+    public boolean hasDeadlines() {
+        return !notes.keys(DeadlineRow.of(0), DeadlineRow.END, 1).isEmpty();
+    }
+
+    /** Called when this member has applied an entry with the present time of the leader. */
+    public void clockIsSet() {
+        clockIsSet = true;
+    }
+
+    /** Takes the deadlines up to now as passed, although the log cannot say so. */
+    void assumeTime() {
+        assumedMicros.accumulateAndGet(latestMicros(Consistency.STALE), Math::max);
+    }
+
+    private long passedMicros(long revision) {
+        return Math.max(
+                assumedMicros.get(),
+                ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry()));
+    }
+
+    /** Returns the revision of a key in a snapshot, or 0 if it is absent or has expired. May read the disk. */
+    public long revision(Snapshot snapshot, byte[] key, Consistency consistency) {
+        try (Cursor cursor = live(snapshot.keys(KeyRange.closed(key, key), Order.ASCENDING), consistency)) {
+            return cursor.next() ? cursor.revision() : 0;
+        }
+    }
+
+    /** Returns whether a key that a snapshot has had expired by then. May read the disk. */
+    public boolean hasExpired(Snapshot snapshot, byte[] key) {
+        return passedMicros(snapshot.revision()) > 0 && revision(snapshot, key, Consistency.LINEARIZABLE) == 0;
+    }
+
+    /** Returns a cursor that skips the keys that have expired. It owns the given one. */
+    public Cursor live(Cursor all, Consistency consistency) {
+        long byClockMicros = consistency == Consistency.STALE ? latestMicros(consistency) : 0;
+        return new LiveCursor(all, new Predicate<>() {
+            private long passedMicros = -1;
+
+            @Override
+            public boolean test(Cursor entry) {
+                long revision = entry.snapshotRevision();
+                passedMicros = passedMicros < 0 ? Math.max(byClockMicros, passedMicros(revision)) : passedMicros;
+                return entry.deadlineMicros() <= passedMicros
+                        && notes.lookup(DeadlineRow.of(entry.deadlineMicros(), entry.key()), revision, false)
+                                        .entry()
+                                != null;
+            }
+        });
+    }
+}

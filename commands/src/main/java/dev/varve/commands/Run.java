@@ -1,0 +1,264 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.storage.Entry;
+import dev.varve.storage.PreparedWrite;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One attempt to decide a command: it checks the name and the conditions, applies the operations, and encodes the
+ * changes. A run has no side effects, so the sequencer may drop it and start again. It ends with {@link #effects} to
+ * propose, with an {@link #answer} that needs no write, or because its {@link PriorState} has stopped it.
+ *
+ * <p>One thread at a time uses a run, and the sequencer's lock hands it over.
+ */
+final class Run {
+
+    /** What a result takes in a message besides its value. */
+    private static final int RESULT_BYTES = 14;
+
+    /** Lets the largest value be the result of one of several operations. */
+    private static final int RESULTS_MARGIN_BYTES = 1 << 20;
+
+    final PendingCommand pending;
+    final PriorState prior;
+
+    /** The sequencer's count of the events that make a slow run invalid, when this one was created. */
+    final long upsets;
+
+    private final Command command;
+    private final StateReader state;
+    private final RequestTable requests;
+    private final Proposer proposer;
+    private @Nullable RequestRecord note;
+
+    @Nullable
+    Effects effects;
+
+    @Nullable
+    Outcome answer;
+
+    /** The pending write whose revision belongs into the answer, or null. */
+    @Nullable
+    PendingCommand writer;
+
+    Run(
+            PendingCommand pending,
+            PriorState prior,
+            StateReader state,
+            RequestTable requests,
+            Proposer proposer,
+            long upsets) {
+        this.pending = pending;
+        this.prior = prior;
+        this.upsets = upsets;
+        this.command = pending.command;
+        this.state = state;
+        this.requests = requests;
+        this.proposer = proposer;
+        this.note = pending.note;
+    }
+
+    /** Makes the attempt. Whatever goes wrong fails only this command. */
+    void run() {
+        try {
+            if (isNew() && conditionsHold()) {
+                if (command.operations().isEmpty()) {
+                    encodeChanges();
+                } else {
+                    applyOperations();
+                }
+            }
+        } catch (PriorState.Stop stop) {
+            // The prior state has the reason.
+        } catch (StoreException e) {
+            fail(e);
+        } catch (Throwable e) {
+            fail(new StoreException(
+                    StoreException.Kind.IO, "cannot decide the write: " + e + "; nothing was written", e));
+        }
+    }
+
+    void fail(StoreException failure) {
+        answer = new Outcome.Failed(failure);
+    }
+
+    // ---- The name ----
+
+    /** Returns false if the request was answered before. It then gets the same answer; see {@link RequestTable}. */
+    private boolean isNew() {
+        RequestId id = command.request();
+        RequestRecord made = note;
+        if (id == null || made == null) {
+            return true;
+        }
+        ClientSlot slot = made.slot();
+        for (HeldKey row : pending.rows()) {
+            prior.useRow(row);
+            Entry earlier = slot == null ? prior.systemRow(row.key) : null;
+            if (earlier != null
+                    && !id.replaces(RequestRecord.decode(earlier.value()).mark())) {
+                answer = repeated(id, earlier.value(), earlier.revision());
+                return false;
+            }
+        }
+        if (slot == null) {
+            return true;
+        }
+        ClientSlot.Newest newest = requests.newest(slot);
+        if (newest == null) {
+            prior.needDisk();
+            newest = slot.read(state, made.generation());
+        }
+        if (newest != null && newest.number() >= slot.number()) {
+            answer = newest.number() == slot.number()
+                    ? repeated(id, newest.value(), newest.revision())
+                    : new Outcome.Failed(id.notTheSame());
+            return false;
+        }
+        byte[] former = newest == null ? null : newest.key();
+        note = Arrays.equals(made.former(), former) ? made : made.replacing(former);
+        return true;
+    }
+
+    private Outcome repeated(RequestId id, byte[] row, long revision) {
+        RequestRecord.Earlier earlier = RequestRecord.decode(row);
+        if (!id.isMarked(earlier.mark())) {
+            return new Outcome.Failed(id.notTheSame());
+        } else if (earlier.failedCondition() >= 0) {
+            return new Outcome.ConditionFailed(earlier.failedCondition(), earlier.currentRevision());
+        }
+        return earlier.counters().length == command.increments()
+                ? new Outcome.Committed(revision, command.results(earlier.counters()))
+                : new Outcome.Failed(new StoreException(
+                        StoreException.Kind.OUTCOME_UNKNOWN,
+                        "the write was made, but it has too many counters to remember them"));
+    }
+
+    // ---- The conditions ----
+
+    private boolean conditionsHold() {
+        for (int i = 0; i < command.conditions().size(); i++) {
+            Condition condition = command.conditions().get(i);
+            PriorState.Key key = prior.key(condition.key(), condition instanceof Condition.ValueIs);
+            if (!holds(condition, key)) {
+                refuse(i, key);
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean holds(Condition condition, PriorState.Key key) {
+        return switch (condition) {
+            case Condition.Exists _ -> key.exists;
+            case Condition.Absent _ -> !key.exists;
+            case Condition.ValueIs is ->
+                key.exists && Arrays.equals(is.value(), prior.value(key, is.value().length, false));
+            case Condition.RevisionIs is -> {
+                if (key.exists) {
+                    prior.requireCommitted(key);
+                }
+                yield key.exists && key.committedRevision() == is.revision();
+            }
+        };
+    }
+
+    /**
+     * Answers that a condition does not hold. For a named command the log remembers that, so a repetition gets the same
+     * answer even if the network has delayed it. A remembered answer must not rest on a write that may still fail.
+     */
+    private void refuse(int condition, PriorState.Key key) {
+        Outcome.ConditionFailed refusal = new Outcome.ConditionFailed(condition, key.committedRevision());
+        RequestId id = command.request();
+        if (id == null || note == null) {
+            answer = refusal;
+            writer = key.exists ? key.writer : null;
+        } else {
+            prior.requireCommitted(key);
+            RequestRecord refused = note.refused(id, condition, refusal.keyRevision());
+            WriteBatch nothing = new WriteBatch();
+            effects = new Effects(nothing, refused, proposer, pending.prepare(proposer, nothing, refused), refusal);
+        }
+    }
+
+    // ---- The changes ----
+
+    @SuppressWarnings("ReferenceEquality") // A row that differs is a new object.
+    private void encodeChanges() {
+        Effects encoded = pending.encodedFor(proposer);
+        if (pending.huge) {
+            prior.holdExactly(PendingCommand.LOG_COPIES * pending.sizeBytes);
+        }
+        effects = encoded != null && encoded.note() == note ? encoded : pending.encode(proposer, note);
+    }
+
+    private void applyOperations() {
+        prior.spend(0, pending.sizeBytes);
+        WriteView view = new WriteView(prior, state, command.sender(), pending.times(), command.deletesAll());
+        List<Result> results = new ArrayList<>(command.operations().size());
+        long resultBytes = 0;
+        for (Operation operation : command.operations()) {
+            Result result = operation.apply(view);
+            if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
+                throw failure(operation, result.failure());
+            }
+            results.add(result);
+            resultBytes += result.value() == null ? 0 : result.value().length;
+        }
+        long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
+        state.limits().check("return", resultBytes + overhead);
+        if (resultBytes > command.resultBytesMax()) {
+            WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times(), false);
+            encode(
+                    new WriteBatch(),
+                    unchanged,
+                    List.of(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null)));
+        } else {
+            WriteBatch changes = new WriteBatch();
+            command.changes().mutations().forEach(changes::add);
+            view.addTo(changes);
+            encode(changes, view, results);
+        }
+    }
+
+    private void encode(WriteBatch changes, WriteView view, List<Result> results) {
+        long computedBytes = Math.max(0, view.writtenBytes() - pending.sizeBytes);
+        prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
+                + prior.readBytes
+                + (1 + PendingCommand.LOG_COPIES) * computedBytes);
+        RequestId id = command.request();
+        RequestRecord row = id == null || note == null ? null : note.counting(id, command.counters(results));
+        if (row == null && changes.isEmpty() && !view.changesRows()) {
+            answer = new Outcome.Committed(0, results);
+            return;
+        }
+        PreparedWrite write = pending.prepare(
+                proposer,
+                view.expired() > 0 ? new WriteBatch() : changes,
+                frames -> view.addRows(row == null ? frames : row.addTo(frames)));
+        effects = new Effects(changes, row, proposer, write, results, null, view.earliestMicros(), view.expired());
+    }
+
+    private static StoreException failure(Operation operation, Result.Failure failure) {
+        if (!(operation instanceof Operation.Add add)) {
+            return new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "an operation has failed as " + failure + "; nothing was written");
+        }
+        String key = "\"" + CommandRights.shown(add.key()) + "\"";
+        return failure == Result.Failure.NOT_A_NUMBER
+                ? new StoreException(
+                        StoreException.Kind.NOT_A_NUMBER,
+                        "the value of " + key + " is not a whole number of 64 bits; nothing was written")
+                : new StoreException(
+                        StoreException.Kind.OUT_OF_RANGE,
+                        "the sum of " + key + " and " + add.by() + " would not fit into 64 bits; nothing was written");
+    }
+}

@@ -1,0 +1,56 @@
+package dev.varve.commands.operations;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys as an {@link Operation} sees them: its own changes first, then those of earlier writes, committed or not. A
+ * key that has expired does not exist. The view checks the sender's rights at each key, and buffers all changes.
+ *
+ * <p>Any method may stop the operation by an {@link Error}, for example when a key has to be read from disk. The
+ * operation must not catch it. It is applied again later, from its beginning and to a new view.
+ */
+public interface KeyView {
+
+    /**
+     * Returns a key, or null if it does not exist.
+     *
+     * @param lengthMax a longer value is not read, and the result has {@linkplain StoredValue#withoutBytes no bytes}
+     */
+    @Nullable
+    StoredValue get(byte[] key, int lengthMax);
+
+    /** Returns a key with its value, or null if it does not exist. */
+    default @Nullable StoredValue get(byte[] key) {
+        return get(key, Integer.MAX_VALUE);
+    }
+
+    /** Returns a key without its value, or null if it does not exist. */
+    default @Nullable StoredValue find(byte[] key) {
+        return get(key, -1);
+    }
+
+    /** Returns the revision that a key had before this command, or 0 if it did not exist. */
+    long revision(byte[] key);
+
+    /**
+     * Sets a key. Deletes it instead if it gets a new deadline that has passed.
+     *
+     * @param deadlineMicros 0 for none
+     */
+    void put(byte[] key, byte[] value, long deadlineMicros);
+
+    /** Deletes a key, whether it exists or not. */
+    void delete(byte[] key);
+
+    /** Deletes all keys. The operation must {@linkplain Operation#deletesAll announce} that. */
+    void deleteAll();
+
+    /** Copies a value into an array of another length. This counts against the limits of the write. */
+    byte[] copy(byte[] value, int length);
+
+    /** Returns the time at which the leader received the command. */
+    Times times();
+
+    /** Returns the limits for values. */
+    ValueLimits limits();
+}

@@ -1,0 +1,83 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.Operation;
+import dev.varve.storage.WriteBatch;
+import java.util.List;
+
+/** Commands of an anonymous sender. */
+final class Commands {
+
+    private Commands() {}
+
+    static Command of(List<Condition> conditions, WriteBatch changes, List<Operation> operations) {
+        return new Command(
+                conditions,
+                changes,
+                operations,
+                Command.OnFailure.ABORT,
+                Integer.MAX_VALUE,
+                null,
+                Sender.ANONYMOUS,
+                null);
+    }
+
+    static Command of(List<Operation> operations) {
+        return of(List.of(), new WriteBatch(), operations);
+    }
+
+    static Command transact(List<Condition> conditions, List<Operation> operations) {
+        return new Command(
+                conditions,
+                new WriteBatch(),
+                operations,
+                Command.OnFailure.CONTINUE,
+                Integer.MAX_VALUE,
+                null,
+                Sender.ANONYMOUS,
+                null);
+    }
+
+    static Command transact(Operation... operations) {
+        return transact(List.of(), List.of(operations));
+    }
+
+    static Command writeIf(List<Condition> conditions, WriteBatch changes) {
+        return of(conditions, changes, List.of());
+    }
+
+    static Command write(WriteBatch changes) {
+        return writeIf(List.of(), changes);
+    }
+
+    static Command put(byte[] key, byte[] value) {
+        return new Write().put(key, value).command(Sender.ANONYMOUS);
+    }
+
+    static Command putIfAbsent(byte[] key, byte[] value) {
+        return new Write().ifAbsent(key).put(key, value).command(Sender.ANONYMOUS);
+    }
+
+    static Command putIfPresent(byte[] key, byte[] value) {
+        return new Write().ifExists(key).put(key, value).command(Sender.ANONYMOUS);
+    }
+
+    static Command putIfRevision(byte[] key, byte[] value, long revision) {
+        return new Write().ifRevision(key, revision).put(key, value).command(Sender.ANONYMOUS);
+    }
+
+    static Command delete(byte[] key) {
+        return new Write().delete(key).command(Sender.ANONYMOUS);
+    }
+
+    static Command deleteExisting(byte[] key) {
+        return new Write().ifExists(key).delete(key).command(Sender.ANONYMOUS);
+    }
+
+    static Command deleteIfRevision(byte[] key, long revision) {
+        return new Write().ifRevision(key, revision).delete(key).command(Sender.ANONYMOUS);
+    }
+
+    static Command increment(byte[] key, long by) {
+        return new Write().increment(key, by).command(Sender.ANONYMOUS);
+    }
+}

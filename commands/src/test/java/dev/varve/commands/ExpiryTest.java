@@ -1,0 +1,238 @@
+package dev.varve.commands;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Keys with a deadline, as the sequencer sees them. */
+final class ExpiryTest {
+
+    private static final byte[] A = "a".getBytes(UTF_8);
+    private static final byte[] B = "b".getBytes(UTF_8);
+    private static final byte[] ONE = "1".getBytes(UTF_8);
+
+    private final FakeLog log = new FakeLog();
+    private final ManualExecutor pool = new ManualExecutor();
+    private final WriteSequencer sequencer = new WriteSequencer(log, log, pool, SequencerLimits.defaults());
+
+    @AfterEach
+    void nothingIsLeftInFlight() {
+        finish();
+        SequencerStats stats = sequencer.stats();
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+    }
+
+    private void finish() {
+        while (pool.size() > 0 || log.reportFailure() || log.apply() || log.report()) {
+            pool.runAll();
+        }
+    }
+
+    private Answer submit(Command command) {
+        Answer answer = new Answer();
+        sequencer.submit(command, Durability.MAJORITY, answer);
+        return answer;
+    }
+
+    private Answer finish(Command command) {
+        Answer answer = submit(command);
+        finish();
+        return answer;
+    }
+
+    private static Command expiring(byte[] key, long lifetimeMicros) {
+        return Commands.of(List.of(new Operation.Set(key, ONE, Expiry.in(lifetimeMicros))));
+    }
+
+    private static Command renew(byte[] key) {
+        return Commands.transact(new Operation.Expire(key, Expiry.in(1000), Operation.Expire.Deadlines.ALWAYS, null));
+    }
+
+    private Command due() {
+        return Objects.requireNonNull(log.expireDue());
+    }
+
+    private List<byte[]> rows() {
+        return log.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10_000);
+    }
+
+    @Test
+    void aKeyIsDeletedAtItsDeadlineAndNotBefore() {
+        log.timeMicros = 100;
+        finish(expiring(A, 50));
+        log.timeMicros = 149;
+        assertThat(finish(Commands.of(List.of(new EndKeys(rows(), false)))).counters)
+                .containsExactly(1);
+        log.timeMicros = 150;
+        assertThat(sequencer.stats().expiry().expired()).isZero();
+        finish(due());
+
+        assertThat(log.applied(A)).isNull();
+        assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(150L);
+        assertThat(rows()).isEmpty();
+        assertThat(sequencer.stats().expiry().expired()).isEqualTo(1);
+    }
+
+    @Test
+    void anOperationReplacesOrDeletesTheRowOfItsKey() {
+        submit(expiring(A, 50));
+        finish(expiring(A, 60));
+        finish(expiring(A, 70));
+        assertThat(rows()).containsExactly(DeadlineRow.of(70, A));
+
+        finish(Commands.transact(new Operation.Copy(A, B, true, true)));
+        assertThat(rows()).containsExactly(DeadlineRow.of(70, B));
+        finish(Commands.transact(new Operation.Set(B, ONE)));
+        assertThat(rows()).isEmpty();
+    }
+
+    @Test
+    void anIncrementKeepsTheDeadlineAndAPutRemovesIt() {
+        submit(expiring(A, 50));
+        submit(expiring(B, 50));
+        finish(Commands.increment(A, 1));
+        submit(Commands.increment(A, 1));
+        finish(Commands.put(B, ONE));
+        log.timeMicros = 50;
+        finish(due());
+
+        assertThat(log.applied(A)).isNull();
+        assertThat(log.applied(B)).isNotNull();
+        assertThat(rows()).isEmpty();
+    }
+
+    @Test
+    void noRunSeesAnOverdueKey() {
+        submit(expiring(A, 50));
+        finish(expiring(B, 50));
+        log.timeMicros = 50;
+
+        Answer renewal = submit(renew(A));
+        Answer exists = submit(Commands.deleteExisting(A));
+        assertThat(List.of(renewal.given, exists.given))
+                .as("the log does not say so yet")
+                .containsOnly(false);
+        assertThat(log.pending()).as("they share one write").isEqualTo(1);
+        finish();
+
+        assertThat(log.passedMicros()).isEqualTo(50);
+        assertThat(renewal.counters).containsExactly(0);
+        assertThat(exists.failedCondition).isZero();
+        assertThat(finish(Commands.increment(B, 5)).counters).containsExactly(5);
+        assertThat(log.deadline(B)).isZero();
+    }
+
+    @Test
+    void belowItsLevelAKeyExistsUntilItIsDeleted() {
+        log.hidesOverdue = false;
+        finish(expiring(A, 50));
+        log.timeMicros = 60;
+
+        assertThat(finish(Commands.increment(A, 1)).counters).containsExactly(2);
+        assertThat(log.deadline(A)).isEqualTo(50);
+        assertThat(log.passedMicros()).isZero();
+    }
+
+    @Test
+    void aKeyWithoutARowNeverExpires() {
+        submit(Commands.write(new WriteBatch().put(A, ONE, 50)));
+        log.timeMicros = 60;
+
+        assertThat(finish(Commands.increment(A, 1)).counters).containsExactly(2);
+        assertThat(log.deadline(A)).isEqualTo(50);
+        assertThat(rows()).isEmpty();
+    }
+
+    /** Otherwise a reader could find the key absent, and later find it again. */
+    @Test
+    void aSlowRunDoesNotRenewAKeyThatHasExpiredMeanwhile() {
+        finish(expiring(A, 50));
+        log.setCold(A, true);
+        log.whilePreparing = () -> {
+            log.whilePreparing = () -> {};
+            log.timeMicros = 50;
+            submit(Command.logTime(50));
+        };
+
+        assertThat(finish(renew(A)).counters).containsExactly(0);
+        assertThat(log.deadline(A)).isEqualTo(50);
+    }
+
+    @Test
+    void aCommandFailsIfTheLogRefusesTheTime() {
+        finish(expiring(A, 50));
+        log.timeMicros = 50;
+        log.refuseNext = new StoreException(StoreException.Kind.DISK_FULL, "no space");
+
+        assertThat(finish(Commands.putIfAbsent(A, ONE)).failure).hasMessage("no space");
+        assertThat(finish(Commands.putIfAbsent(A, ONE)).committed).isPositive();
+        assertThat(log.passedMicros()).isEqualTo(50);
+    }
+
+    @Test
+    void aPendingRenewalWins() {
+        submit(expiring(A, 50));
+        finish(expiring(B, 50));
+        log.timeMicros = 49;
+        submit(renew(B));
+        log.timeMicros = 50;
+        finish(due());
+
+        assertThat(log.ended).extracting(FakeLog.Ended::key).containsExactly(A);
+        assertThat(log.applied(B)).isNotNull();
+    }
+
+    @Test
+    void theEndOfKeysWaitsForNothingUnlessItIsToldTo() {
+        submit(expiring(A, 50));
+        finish(expiring(B, 50));
+        log.timeMicros = 50;
+        log.setCold(A, true);
+        Answer first = submit(due());
+        log.commitAll();
+        assertThat(first.counters).containsExactly(1);
+        assertThat(log.ended).extracting(FakeLog.Ended::key).containsExactly(B);
+
+        submit(Commands.putIfPresent(A, ONE));
+        log.setCold(A, false);
+        assertThat(submit(due()).counters).as("a command is queued on the key").containsExactly(1);
+        finish();
+
+        log.setCold(A, true);
+        assertThat(finish(Commands.of(List.of(new EndKeys(rows(), true)))).counters)
+                .containsExactly(0);
+        assertThat(log.applied(A)).isNull();
+    }
+
+    @Test
+    void theSweepFindsTheRowsOfDeletedAndOverwrittenKeys() {
+        log.timeMicros = 1;
+        IntStream.range(0, 25).forEach(i -> submit(expiring(new byte[] {(byte) i}, 1L << 50)));
+        submit(Commands.put(new byte[] {3}, ONE));
+        finish(Commands.write(new WriteBatch().deleteRange(KeyRange.atLeast(new byte[] {10}))));
+        DeadlineSweep sweep = new DeadlineSweep(log);
+
+        for (int i = 0; i < 10; i++) {
+            log.timeMicros = Math.max(log.timeMicros, sweep.dueMicros());
+            finish(Commands.of(List.of(new EndKeys(sweep.step(10), false))));
+        }
+
+        assertThat(rows()).hasSize(9);
+        assertThat(sweep.keys()).isEqualTo(9);
+        assertThat(log.ended).isEmpty();
+        log.readFailure = new StoreException(StoreException.Kind.IO, "a store that nobody writes is not swept again");
+        sweep.step(10);
+        assertThat(sweep.keys()).isEqualTo(9);
+    }
+}

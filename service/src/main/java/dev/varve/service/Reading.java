@@ -1,0 +1,122 @@
+package dev.varve.service;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.OverdueKeys;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.storage.Cursor;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One read of a client: its store and its terms, and the steps by which it waits for a state that is new enough. If
+ * another store replaces this one meanwhile, the read fails, since this one is closed then. One thread at a time.
+ */
+final class Reading {
+
+    final Caller caller;
+    final ServedStore served;
+    final Store store;
+    final ReadPool pool;
+    final ReadTerms terms;
+    private final ReadRequest request;
+
+    /** By how many log entries this node was behind the leader; -1 if that is unknown. */
+    long lag = -1;
+
+    private boolean hasTime;
+
+    /** @throws StoreException if the node has no store now */
+    Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
+        this.caller = caller;
+        this.served = served;
+        this.store = served.store();
+        this.pool = pool;
+        this.terms = terms;
+        this.request = request;
+    }
+
+    /** Goes on once the state of the store is as new as the terms demand. */
+    void whenCurrent(Runnable then) {
+        RevisionToken least = terms.least();
+        if (least != null && least.incarnation() != store.incarnation()) {
+            throw new ServiceException(
+                    ServiceException.Kind.OTHER_INCARNATION,
+                    "the least revision was counted by another incarnation of the store");
+        } else if (least != null && least.revision() > store.revision()) {
+            await(
+                    done -> served.awaitRevision(least.revision(), terms.deadlineNanos(), done),
+                    () -> whenConsistent(then));
+        } else {
+            whenConsistent(then);
+        }
+    }
+
+    private void whenConsistent(Runnable then) {
+        if (served.isCurrent(terms.consistency())) {
+            lag = served.lag();
+            then.run();
+        } else {
+            await(done -> served.awaitCurrent(terms.consistency(), terms.deadlineNanos(), done), then);
+        }
+    }
+
+    /** Returns whether a key with this deadline, 0 for none, may have expired; see {@link OverdueKeys}. */
+    boolean mayBeOverdue(long deadlineMicros) {
+        return deadlineMicros != 0 && served.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
+    }
+
+    /** Returns whether {@link #whenTimeIsLogged} has gone on. Then {@link #live} decides what has expired. */
+    boolean hasTime() {
+        return hasTime;
+    }
+
+    /** Goes on once the log has decided all deadlines that have passed by now. A stale read goes on at once. */
+    void whenTimeIsLogged(Runnable then) {
+        OverdueKeys overdue = served.overdue();
+        long micros = terms.consistency() == Consistency.STALE ? 0 : overdue.latestMicros(terms.consistency());
+        hasTime = true;
+        if (overdue.mayNeedTime(micros)) {
+            pool.run(
+                    request,
+                    () -> overdue.needsTime(micros)
+                            ? () -> await(done -> served.awaitTime(micros, terms.deadlineNanos(), done), then)
+                            : () -> guarded(request, then));
+        } else {
+            then.run();
+        }
+    }
+
+    /** Returns a cursor that skips the keys that have expired. */
+    Cursor live(Cursor all) {
+        return served.overdue().live(all, terms.consistency());
+    }
+
+    /** Ends a long read whose deadline has passed. */
+    void requireTime() {
+        terms.requireTime(served.nanos());
+    }
+
+    private void await(Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
+        Executor suspended = request.suspend();
+        begin.accept(failure -> suspended.execute(() -> guarded(request, () -> {
+            if (failure != null) {
+                throw failure;
+            }
+            then.run();
+        })));
+    }
+
+    /** Takes a step on the thread of a request. A failure, such as a store that another one replaces, ends it. */
+    static void guarded(ReadRequest request, Runnable step) {
+        try {
+            step.run();
+        } catch (StoreException e) {
+            request.failed(ServiceException.of(e));
+        } catch (ServiceException e) {
+            request.failed(e);
+        }
+    }
+}

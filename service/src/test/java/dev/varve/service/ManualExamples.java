@@ -1,0 +1,25 @@
+package dev.varve.service;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Write;
+
+/** The examples in the manual of this package. */
+final class ManualExamples {
+
+    private ManualExamples() {}
+
+    static void calls(
+            KeyValueService service,
+            Caller caller,
+            byte[] key,
+            byte[] value,
+            long deadlineNanos,
+            ValueReader reader,
+            WriteOutcome outcome) {
+        // @start region=calls :
+        service.get(caller, key, new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos), reader);
+        Write create = new Write().ifAbsent(key).put(key, value);
+        service.write(caller, create, new WriteTerms(null, null, deadlineNanos), outcome);
+        // @end
+    }
+}
