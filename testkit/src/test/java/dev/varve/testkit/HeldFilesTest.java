@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.StoreListener;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -109,6 +110,37 @@ class HeldFilesTest {
         CheckedStore.checkOpenFiles(machine);
     }
 
+    private static WriteBatch largerThanAMemtable() {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 600; i++) {
+            batch.put(("key" + i).getBytes(UTF_8), new byte[i % 50 == 0 ? 200 : 90]);
+        }
+        return batch;
+    }
+
+    @Test
+    void anEntryThatFillsAMemtableDuringTheFlushOfAHoldIsHeldWholeOrNotAtAll() throws Exception {
+        try (Store store = open()) {
+            overwrite(store, 1);
+            AtomicBoolean written = new AtomicBoolean();
+            store.addListener(new StoreListener() {
+                @Override
+                public void flushed(long nanos, long entries, long bytes) {
+                    if (!written.getAndSet(true)) {
+                        store.write(largerThanAMemtable(), Durability.ACCEPTED);
+                    }
+                }
+            });
+
+            ManifestState held = store.state().hold("backup", true).contents().state();
+
+            assertThat(held.tables())
+                    .map(TableInfo::maxRevision)
+                    .allMatch(last -> last <= held.madeCheckpoint().revision());
+            await(() -> store.revision() == 2);
+        }
+    }
+
     @Test
     void aFreshHoldNeverHasHalfAnEntryOrAnIncompleteSegment() throws Exception {
         AtomicBoolean done = new AtomicBoolean();
@@ -119,11 +151,7 @@ class HeldFilesTest {
                 Durability durability = writer == 0 ? Durability.MAJORITY : Durability.ACCEPTED;
                 writers.add(threads.submit(() -> {
                     for (int round = 0; round < 400 && !done.get(); round++) {
-                        WriteBatch batch = new WriteBatch(); // Fills the memtable at least once.
-                        for (int i = 0; i < 600; i++) {
-                            batch.put(("key" + i).getBytes(UTF_8), new byte[i % 50 == 0 ? 200 : 90]);
-                        }
-                        store.write(batch, durability);
+                        store.write(largerThanAMemtable(), durability);
                     }
                 }));
             }
