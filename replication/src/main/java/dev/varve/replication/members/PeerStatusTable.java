@@ -39,7 +39,13 @@ public final class PeerStatusTable {
     private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private final RaftTransport transport;
+
+    /** The nodes of {@code --peers}, and those that have asked this one. */
     private final Set<String> peers = ConcurrentHashMap.newKeySet();
+
+    /** The current members. An earlier one may never have run, such as the member of a restored store. */
+    private volatile List<String> memberNodes = List.of();
+
     private final byte[] address;
     private final Ticker ticker;
     private final Supplier<PeerStatus> own;
@@ -206,8 +212,9 @@ public final class PeerStatusTable {
 
     /** Called when the members have changed. New members are asked from now on. */
     public void members(RaftConfiguration now) {
-        now.voters().forEach(member -> peers.add(MessageIds.node(member)));
-        now.learners().forEach(member -> peers.add(MessageIds.node(member)));
+        memberNodes = Stream.concat(now.voters().stream(), now.learners().stream())
+                .map(MessageIds::node)
+                .toList();
     }
 
     /** Returns whether a member has answered since a time, and so runs beside a process that started then. */
@@ -218,7 +225,12 @@ public final class PeerStatusTable {
 
     /** Starts to ask the other nodes regularly. */
     public void start() {
-        transport.repeat(() -> closed, ASK_MILLIS, () -> peers.forEach(this::ask));
+        transport.repeat(
+                () -> closed,
+                ASK_MILLIS,
+                () -> Stream.concat(peers.stream(), memberNodes.stream())
+                        .distinct()
+                        .forEach(this::ask));
     }
 
     /** Asks one node now. */
