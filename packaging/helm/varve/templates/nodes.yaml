@@ -1,0 +1,166 @@
+{{- $name := include "varve.name" . -}}
+{{- $node := list . "node" -}}
+{{- $bootstrap := printf "--bootstrap=%d" (int .Values.replicas) -}}
+{{- $restore := and .Values.restore.from (include "varve.restoreRepository" . | fromYaml) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "varve.labels" $node | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ int .Values.replicas }}
+  # No pod is ready without a majority, so the pods must not wait for each other.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "varve.selector" $node | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "varve.labels" $node | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "varve.pod" . | nindent 6 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      terminationGracePeriodSeconds: 60
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector:
+                  matchLabels: {{- include "varve.selector" $node | nindent 20 }}
+            {{- end }}
+        {{- end }}
+      {{- if $restore }}
+      initContainers:
+        - name: restore
+          {{- include "varve.container" . | nindent 10 }}
+          {{- include "varve.nodeResources" . | nindent 10 }}
+          # Only pod 0 restores. The others copy the data from it.
+          command: [bash, -c, '[[ $POD != *-0 ]] || exec varve "$@"', varve]
+          args:
+            - restore
+            {{- include "varve.repositoryArguments" $restore | nindent 12 }}
+            - --data=/data
+            - --if-empty
+            - {{ printf "--to=%s" .Values.restore.to | quote }}
+            - --deadlines={{ .Values.restore.deadlines }}
+            {{- if .Values.restore.dropUsers }}
+            - --drop-users
+            {{- end }}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          {{- include "varve.repositoryAccess" $restore | nindent 10 }}
+            - {name: data, mountPath: /data}
+      {{- end }}
+      containers:
+        - name: varve
+          {{- include "varve.container" . | nindent 10 }}
+          {{- include "varve.nodeResources" . | nindent 10 }}
+          {{- if $restore }}
+          # Only pod 0 may found the cluster. Otherwise the others would found an empty one while it restores.
+          command: [bash, -c, '[[ $POD != *-0 ]] || set -- "$@" {{ $bootstrap }}; exec varve "$@"', varve]
+          {{- end }}
+          args:
+            - server
+            - --node-id=$(POD)
+            - --data=/data
+            - --http=0.0.0.0:8080
+            - --advertise-http=$(POD).{{ include "varve.nodesHost" . }}:8080
+            # An IPv6 address needs the brackets, and an IPv4 address may have them.
+            - --raft=[$(POD_IP)]:7080
+            - --peers={{ include "varve.nodesHost" . }}:7080
+            {{- if and .Values.bootstrap (not $restore) }}
+            - {{ $bootstrap }}
+            {{- end }}
+            - --memory={{ .Values.memory }}
+            - --cluster-secret-file=/secrets/cluster-secret
+            - --first-admin-file=/secrets/first-admin
+            {{- if .Values.tls.secretName }}
+            - --tls-cert=/tls/tls.crt
+            - --tls-key=/tls/tls.key
+            - --raft-tls-cert=/tls/tls.crt
+            - --raft-tls-key=/tls/tls.key
+            - --raft-tls-ca=/tls/ca.crt
+            {{- else }}
+            - --insecure
+            {{- end }}
+            {{- if .Values.resp.enabled }}
+            - --resp=0.0.0.0:6379
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: raft, containerPort: 7080}
+            {{- if .Values.resp.enabled }}
+            - {name: resp, containerPort: 6379}
+            {{- end }}
+          # Connections wait up to 5 s while the store opens.
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: {{ include "varve.scheme" . | upper }}}
+            timeoutSeconds: 10
+            periodSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ include "varve.scheme" . | upper }}}
+            timeoutSeconds: 2
+            periodSeconds: 2
+            failureThreshold: 3
+          # No subPath: it would hide renewed certificates.
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
+            {{- if .Values.tls.secretName }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+      volumes:
+        # zstd unpacks its library here.
+        - {name: tmp, emptyDir: {}}
+        {{- include "varve.secretVolume" (list "secrets" (.Values.secretName | default $name) "cluster-secret" "first-admin") | nindent 8 }}
+        {{- with .Values.tls.secretName }}
+        {{- include "varve.secretVolume" (list "tls" . "tls.crt" "tls.key" "ca.crt") | nindent 8 }}
+        {{- end }}
+        {{- if $restore }}
+        {{- include "varve.repositoryVolumes" $restore | trim | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "varve.labels" $node | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "varve.selector" $node | nindent 6 }}

@@ -1,0 +1,109 @@
+# docs/operations/kubernetes.md explains how to use these values.
+
+# Build the image from packaging/Dockerfile, and push it to your registry.
+image:
+  repository: varve
+  # Default: the appVersion of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of nodes. Run `varve cluster remove` before you lower it.
+replicas: 3
+
+# Lets nodes with empty volumes found a cluster. Set it to false once the cluster runs.
+bootstrap: true
+
+# The Secret with the keys `cluster-secret` and `first-admin`. Default: the name of the client service.
+secretName: ""
+
+# The --memory of a node, in MiB or GiB. Its container requests twice as much, and has that as its limit.
+memory: 1GiB
+
+# The processor time that a node requests. There is no limit, because throttling delays heartbeats.
+cpu: 500m
+
+# The volume of each node. Kubernetes refuses changes to these values after the installation.
+storage:
+  size: 10Gi
+  # Default: the default storage class.
+  className: ""
+
+tls:
+  # A Secret with the keys `tls.crt`, `tls.key` and `ca.crt`. With it, all ports use TLS.
+  secretName: ""
+
+resp:
+  # Also serves Redis clients, on port 6379.
+  enabled: false
+
+# The service for clients.
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Further options of `varve server`, such as --compression=zstd.
+extraArgs: []
+# Further environment variables of the nodes, in the form of a container's `env`.
+env: []
+
+podAnnotations: {}
+# Also for the backup pod.
+nodeSelector: {}
+tolerations: []
+# Default: the nodes prefer different machines and zones.
+affinity: {}
+# The service account of the nodes. They need one only to restore from a bucket with a role.
+serviceAccountName: ""
+
+backup:
+  # s3://BUCKET/PREFIX, or /backup/NAME for a directory on a volume. Empty means no backup.
+  repository: ""
+  # The Secret whose key `secret` has the secret of the backup user. Default: the client service's name and "-backup".
+  secretName: ""
+  # The time between two backups. The log is archived all the time.
+  every: 24h
+  # Every moment of this period stays restorable, and older backups are deleted. Empty deletes nothing.
+  keep: 30d
+  # The incarnation that a restore has printed.
+  accept: ""
+  # A Secret whose key `key` has the output of `varve secret`. With it, the repository is encrypted.
+  encryptionSecretName: ""
+  s3:
+    # The URL of a store other than Amazon S3.
+    endpoint: ""
+    # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, if needed, AWS_REGION.
+    secretName: ""
+  # An existing claim for /backup. Default: the chart creates one from `storage`, and never deletes it.
+  claimName: ""
+  storage:
+    size: 50Gi
+    className: ""
+    accessMode: ReadWriteOnce
+  serviceAccountName: ""
+  # Further options of `varve backup run`.
+  extraArgs: []
+  # The heap of the command is at most 320 MiB.
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 1Gi
+
+restore:
+  # A repository, in the form of backup.repository. Pod 0 restores it if its volume is empty.
+  from: ""
+  # A time with its zone, a revision, the name of a backup, or latest.
+  to: latest
+  # keep, extend or drop: what happens to keys with a deadline.
+  deadlines: keep
+  # Deletes the users of the backup, so that `first-admin` creates the only one.
+  dropUsers: false
+  # The next three values mean the same as under `backup`. If `from` is backup.repository, they default to those.
+  encryptionSecretName: ""
+  s3:
+    endpoint: ""
+    secretName: ""
+  claimName: ""

@@ -1,0 +1,92 @@
+"""Renders the chart and the Compose file, and checks what running their commands cannot show."""
+
+import re
+
+from .tools import CHART, ROOT, Bench, Json, merged
+
+TLS = {"tls": {"secretName": "varve-tls"}}
+REDIS = {"resp": {"enabled": True}}
+VOLUME = {"backup": {"repository": "/backup/varve"}}
+BUCKET = {"backup": {"repository": "s3://bucket/varve", "encryptionSecretName": "varve-encryption", "accept": "1" * 16,
+                     "s3": {"endpoint": "https://s3.example", "secretName": "varve-s3"}}}
+OTHERS = {
+    "image": {"pullSecrets": ["registry"]}, "replicas": 5, "bootstrap": False, "secretName": "other", "cpu": 2,
+    "memory": "768MiB", "service": {"type": "LoadBalancer", "annotations": {"a": "b"}}, "podAnnotations": {"c": "d"},
+    "extraArgs": ["--compression=zstd"], "env": [{"name": "VARVE_LOG_LEVEL", "value": "debug"}],
+    "nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}], "serviceAccountName": "nodes",
+    "affinity": {"podAntiAffinity": {}},
+    "backup": {"repository": "/backup/varve", "claimName": "own", "keep": "", "serviceAccountName": "backup",
+               "extraArgs": ["--interval=1s"]},
+}
+VARIANTS: dict[str, Json] = {
+    "defaults": {},
+    "TLS": TLS,
+    "Redis clients": REDIS,
+    "backup to a volume": VOLUME,
+    "backup to a bucket": merged(TLS, BUCKET),
+    "restore from a volume": {"restore": {"from": "/backup/old", "claimName": "old", "dropUsers": True}},
+    "restore from a bucket": merged(TLS, REDIS, BUCKET, {"restore": {"from": "s3://bucket/varve"}}),
+    "other values": OTHERS,
+}
+REFUSED: dict[str, Json] = {
+    "replica": {"replica": 3},
+    "memory": {"memory": "1G"},
+    "repository": {"backup": {"repository": "/mnt/backup"}},
+    "keep": {"backup": {"keep": "30"}},
+    "restore.claimName must name": {"restore": {"from": "/backup/old"}},
+}
+
+
+def test(bench: Bench) -> None:
+    rendered = {}
+    for name, values in VARIANTS.items():
+        bench.helm("lint", "--strict", CHART, values=values)
+        rendered[name] = bench.template(values)
+        check_selectors(rendered[name])
+    for refusal, values in REFUSED.items():
+        bench.helm("template", "varve", CHART, values=values, refusal=refusal)
+    bench.helm("template", "v" * 50, CHART, values={}, refusal="Choose another release name")
+    assert "StatefulSet/kv-varve" in bench.template({}, "kv")
+
+    version = re.findall(r"<version>([0-9.]+)", (ROOT / "pom.xml").read_text())[0]
+    node = pod(rendered["defaults"])["containers"][0]
+    assert node["image"] == f"varve:{version}", "Chart.yaml must have the version of pom.xml"
+    assert node["resources"]["limits"] == {"memory": "2Gi"}
+    assert pod(rendered["other values"])["containers"][0]["resources"]["limits"] == {"memory": "1536Mi"}
+    # A server on loopback starts without --insecure, so only this shows that the option is there.
+    assert "--insecure" in node["args"] and "--insecure" not in pod(rendered["TLS"])["containers"][0]["args"]
+    assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
+    check_bucket(bench, rendered["restore from a bucket"])
+    check_compose(bench.compose_services())
+
+
+def pod(objects: dict[str, Json], name: str = "StatefulSet/varve") -> Json:
+    return objects[name]["spec"]["template"]["spec"]
+
+
+def check_selectors(objects: dict[str, Json]) -> None:
+    """The services and the disruption budget select the nodes, and not the backup pod."""
+    labels = {name: each["spec"]["template"]["metadata"]["labels"]
+              for name, each in objects.items() if "template" in each["spec"]}
+    for selector in (objects["Service/varve"]["spec"]["selector"], objects["Service/varve-nodes"]["spec"]["selector"],
+                     objects["PodDisruptionBudget/varve"]["spec"]["selector"]["matchLabels"]):
+        assert [name for name in labels if selector.items() <= labels[name].items()] == ["StatefulSet/varve"]
+
+
+def check_bucket(bench: Bench, objects: dict[str, Json]) -> None:
+    """The other stages use no bucket, so this checks that the commands know their options."""
+    backup = pod(objects, "Deployment/varve-backup")["containers"][0]
+    for container, command in ((backup, ["backup", "run"]), (pod(objects)["initContainers"][0], ["restore"])):
+        assert container["envFrom"] == [{"secretRef": {"name": "varve-s3"}}]
+        assert {"--s3-endpoint=https://s3.example", "--encryption-key-file=/encryption/key"} <= set(container["args"])
+        known = re.findall(r"--[-\w]+", bench.run("varve", *command, "--help"))
+        unknown = [each for each in container["args"] if each.startswith("--") and each.split("=")[0] not in known]
+        assert not unknown, f"varve {command} lacks {unknown}"
+
+
+def check_compose(services: dict[str, Json]) -> None:
+    for name, service in services.items():
+        assert all(port["host_ip"] == "127.0.0.1" for port in service.get("ports", [])), name
+        # Only /data belongs to the user of the image.
+        assert all(volume["target"] == "/data" or "read_only" in volume for volume in service["volumes"]), name
+    assert all("--insecure" in services[node]["command"] for node in "abc")
