@@ -50,7 +50,9 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>Meanwhile Java and Redis clients write through all nodes, and watches follow them. Each write adds 1 to the
  * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
- * counter above the number of keys.
+ * counter above the number of keys. Further clients increment one hot counter through all nodes, without a pause.
+ *
+ * <p>In the end the nodes are upgraded again without {@code --max-level}, and the cluster takes the new level.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -59,7 +61,7 @@ class RollingUpgradeTest {
     private static final Duration PATIENCE = Duration.ofSeconds(Program.PATIENCE_SECONDS);
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final int WRITES_PER_STAGE = 10;
-    private static final String LAST_KEY = "app/last";
+    private static final String LAST_KEY = "app/last"; private static final String HOT = "hot"; 
 
     @TempDir
     private Path directory;
@@ -76,6 +78,9 @@ class RollingUpgradeTest {
     private ClusterProcesses cluster;
     private ClientOptions options;
     private volatile boolean stopped;
+
+/** Increments of the hot counter that have no answer. */
+private final AtomicInteger unanswered = new AtomicInteger();
 
     @BeforeEach
     void start() throws Exception {
@@ -115,7 +120,7 @@ class RollingUpgradeTest {
 
     @Test
     void noWriteIsLostOrDoubledAndNoWatchMissesOne() throws Exception {
-        String writerSecret = addUser("n1", "app", "{\"write\":\"app/\"}");
+        String writerSecret = addUser("n1", "app", "{\"write\":\"app/\"},{\"write\":\"hot\"}");
         String readerSecret = addUser("n1", "reader", "{\"read\":\"app/\"}");
         try (VarveClient client = client("n1", writerSecret)) {
             String first = client.put(bytes("app/first"), new byte[0], PutOptions.defaults());
@@ -127,16 +132,14 @@ class RollingUpgradeTest {
             }
             List<Future<Void>> writing =
                     writers.stream().map(each -> threads.submit(each::run)).toList();
-            running.addAll(watches);
+            List<Future<List<Long>>> counting = new ArrayList<>(); for (String name : NAMES) { counting.add(threads.submit(() -> count(name, writerSecret))); } running.addAll(counting); running.addAll(watches);
             running.addAll(writing);
             awaitWrites();
             for (String name : NAMES) {
                 restart(name, true);
             }
             for (String name : NAMES) {
-                restart(name, false);
-            }
-            stopped = true;
+                restart(name, false); } upgradeForGood(); stopped = true; checkCounter(client, counting);
             for (Future<Void> each : writing) {
                 each.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
             }
@@ -160,7 +163,7 @@ class RollingUpgradeTest {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
         assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
         if (upgrade) {
-            versions.upgrade(name);
+            versions.upgrade(name, "--max-level=3");
         } else {
             versions.downgrade(name);
         }
@@ -181,7 +184,55 @@ class RollingUpgradeTest {
         changeUsers(NAMES.get((NAMES.indexOf(name) + 1) % NAMES.size()));
     }
 
-    private static void transferLeadership(VarveClient admin, String name) {
+    private void upgradeForGood() throws Exception {
+        for (String name : NAMES) {
+            assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
+            versions.upgrade(name);
+            cluster.node(name).launch();
+            awaitWhole();
+        }
+        try (VarveClient admin = client("n1", adminSecret)) {
+            await("n1", "the deadlines have raised the level", () -> admin.page("/v1/cluster").text().contains("\"level\":4"));
+        }
+        awaitWrites();
+    }
+
+    /** Increments the hot counter through one node, by both protocols. Returns the values that it has got. */
+    private List<Long> count(String node, String secret) throws InterruptedException {
+        List<Long> values = new ArrayList<>();
+        try (VarveClient client = client(node, secret)) {
+            while (!stopped) {
+                try (RedisConnection redis = redis(node)) {
+                    RedisWriter.expect(redis, "+OK", "AUTH", secret);
+                    while (!stopped) {
+                        values.add(client.increment(bytes(HOT), 1));
+                        unanswered.incrementAndGet();
+                        values.add(Long.valueOf(RedisWriter.served(redis.call("INCR", HOT)).substring(1)));
+                        unanswered.decrementAndGet();
+                    }
+                } catch (IOException away) {
+                    Thread.sleep(PAUSE.multipliedBy(3));
+                }
+            }
+        }
+        return values;
+    }
+
+    private void checkCounter(VarveClient client, List<Future<List<Long>>> counting) throws Exception {
+        Set<Long> values = new TreeSet<>();
+        int answers = 0;
+        for (Future<List<Long>> each : counting) {
+            List<Long> own = each.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+            assertThat(own).isSorted();
+            values.addAll(own);
+            answers += own.size();
+        }
+        assertThat(values.size()).as("no two increments have got the same value").isEqualTo(answers);
+        assertThat(client.increment(bytes(HOT), 0)).isBetween((long) answers, (long) answers + unanswered.get());
+        System.out.printf("The hot counter: %,d increments answered, %d not, 0 lost, 0 doubled%n", answers, unanswered.get());
+    }
+
+private static void transferLeadership(VarveClient admin, String name) {
         try {
             admin.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
         } catch (VarveException e) { // An earlier transfer is in progress. The caller tries again.

@@ -16,9 +16,8 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
     /** The property that names the launcher of a built checkout of the older version. */
     static final String OLDER = "varve.upgrade.from";
 
-    /** Takes effect at the next start of the node. */
-    void upgrade(String name) throws IOException {
-        Files.createFile(mark(name));
+    /** Takes effect at the next start of the node, which gets these further options. */
+ void upgrade(String name, String... options) throws IOException { Files.writeString(mark(name), String.join(" ", options));
     }
 
     /** Takes effect at the next start of the node. */
@@ -35,7 +34,7 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
         List<String> command = new ArrayList<>(List.of(
                 "bash",
                 "-c",
-                "if [[ -e $0 ]]; then exec \"${@:3}\"; else exec env VARVE_JAVA_OPTS=\"$2\" \"$1\" \"${@: -"
+                "if [[ -e $0 ]]; then exec \"${@:3}\" $(<\"$0\"); else exec env VARVE_JAVA_OPTS=\"$2\" \"$1\" \"${@: -"
                         + arguments.size() + "}\"; fi",
                 mark(name).toString(),
                 System.getProperty(OLDER),
