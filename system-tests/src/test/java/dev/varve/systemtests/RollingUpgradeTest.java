@@ -61,7 +61,8 @@ class RollingUpgradeTest {
     private static final Duration PATIENCE = Duration.ofSeconds(Program.PATIENCE_SECONDS);
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final int WRITES_PER_STAGE = 10;
-    private static final String LAST_KEY = "app/last"; private static final String HOT = "hot"; 
+    private static final String LAST_KEY = "app/last";
+    private static final String HOT = "hot";
 
     @TempDir
     private Path directory;
@@ -79,8 +80,8 @@ class RollingUpgradeTest {
     private ClientOptions options;
     private volatile boolean stopped;
 
-/** Increments of the hot counter that have no answer. */
-private final AtomicInteger unanswered = new AtomicInteger();
+    /** Increments of the hot counter that have no answer. */
+    private final AtomicInteger unanswered = new AtomicInteger();
 
     @BeforeEach
     void start() throws Exception {
@@ -132,14 +133,23 @@ private final AtomicInteger unanswered = new AtomicInteger();
             }
             List<Future<Void>> writing =
                     writers.stream().map(each -> threads.submit(each::run)).toList();
-            List<Future<List<Long>>> counting = new ArrayList<>(); for (String name : NAMES) { counting.add(threads.submit(() -> count(name, writerSecret))); } running.addAll(counting); running.addAll(watches);
+            List<Future<List<Long>>> counting = new ArrayList<>();
+            for (String name : NAMES) {
+                counting.add(threads.submit(() -> count(name, writerSecret)));
+            }
+            running.addAll(counting);
+            running.addAll(watches);
             running.addAll(writing);
             awaitWrites();
             for (String name : NAMES) {
                 restart(name, true);
             }
             for (String name : NAMES) {
-                restart(name, false); } upgradeForGood(); stopped = true; checkCounter(client, counting);
+                restart(name, false);
+            }
+            upgradeForGood();
+            stopped = true;
+            checkCounter(client, counting);
             for (Future<Void> each : writing) {
                 each.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
             }
@@ -192,7 +202,10 @@ private final AtomicInteger unanswered = new AtomicInteger();
             awaitWhole();
         }
         try (VarveClient admin = client("n1", adminSecret)) {
-            await("n1", "the deadlines have raised the level", () -> admin.page("/v1/cluster").text().contains("\"level\":4"));
+            await(
+                    "n1",
+                    "the deadlines have raised the level",
+                    () -> admin.page("/v1/cluster").text().contains("\"level\":4"));
         }
         awaitWrites();
     }
@@ -207,7 +220,8 @@ private final AtomicInteger unanswered = new AtomicInteger();
                     while (!stopped) {
                         values.add(client.increment(bytes(HOT), 1));
                         unanswered.incrementAndGet();
-                        values.add(Long.valueOf(RedisWriter.served(redis.call("INCR", HOT)).substring(1)));
+                        values.add(Long.valueOf(
+                                RedisWriter.served(redis.call("INCR", HOT)).substring(1)));
                         unanswered.decrementAndGet();
                     }
                 } catch (IOException away) {
@@ -227,12 +241,15 @@ private final AtomicInteger unanswered = new AtomicInteger();
             values.addAll(own);
             answers += own.size();
         }
-        assertThat(values.size()).as("no two increments have got the same value").isEqualTo(answers);
+        assertThat(values.size())
+                .as("no two increments have got the same value")
+                .isEqualTo(answers);
         assertThat(client.increment(bytes(HOT), 0)).isBetween((long) answers, (long) answers + unanswered.get());
-        System.out.printf("The hot counter: %,d increments answered, %d not, 0 lost, 0 doubled%n", answers, unanswered.get());
+        System.out.printf(
+                "The hot counter: %,d increments answered, %d not, 0 lost, 0 doubled%n", answers, unanswered.get());
     }
 
-private static void transferLeadership(VarveClient admin, String name) {
+    private static void transferLeadership(VarveClient admin, String name) {
         try {
             admin.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
         } catch (VarveException e) { // An earlier transfer is in progress. The caller tries again.

@@ -17,7 +17,8 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
     static final String OLDER = "varve.upgrade.from";
 
     /** Takes effect at the next start of the node, which gets these further options. */
- void upgrade(String name, String... options) throws IOException { Files.writeString(mark(name), String.join(" ", options));
+    void upgrade(String name, String... options) throws IOException {
+        Files.writeString(mark(name), String.join(" ", options));
     }
 
     /** Takes effect at the next start of the node. */

@@ -25,8 +25,8 @@ final class MachineFaults {
     private static final int SLOW_MILLIS_MAX = 300;
     private static final int JUMP_SECONDS_MAX = 10_000;
 
-/** The clock of one node is always wrong by so much. */
-private static final int WRONG_SECONDS = 7200;
+    /** The clock of one node is always wrong by so much. */
+    private static final int WRONG_SECONDS = 7200;
 
     /** Generous: the machine may be busy with other things. */
     private static final Duration HEALING = Duration.ofMinutes(5);
@@ -137,7 +137,8 @@ private static final int WRONG_SECONDS = 7200;
 
     /** Sets how far a clock is ahead, besides its lasting error; takes effect within a second. */
     static void setClock(Path clock, int jumpSeconds) throws IOException {
-        int seconds = jumpSeconds + WRONG_SECONDS; Path next = clock.resolveSibling(clock.getFileName() + ".next");
+        int seconds = jumpSeconds + WRONG_SECONDS;
+        Path next = clock.resolveSibling(clock.getFileName() + ".next");
         Files.writeString(next, "%+d%n".formatted(seconds));
         Files.move(next, clock, StandardCopyOption.ATOMIC_MOVE);
     }
