@@ -116,6 +116,11 @@ public final class KeyExpiry implements AutoCloseable {
         }
     }
 
+    /** Returns when to look at a row. The latest possible deadline must not be taken for the absence of rows. */
+    static long due(long deadlineMicros) {
+        return Math.min(deadlineMicros, NEVER - 1);
+    }
+
     private void expect(long deadlineMicros) {
         if (deadlineMicros < next.get() && leads) {
             next.accumulateAndGet(deadlineMicros, Math::min);
@@ -178,7 +183,7 @@ public final class KeyExpiry implements AutoCloseable {
                 from = DeadlineRow.after(due.getLast());
             }
             for (byte[] later : state.noteKeys(now, DeadlineRow.END, 1)) {
-                expect(DeadlineRow.deadlineMicros(later));
+                expect(due(DeadlineRow.deadlineMicros(later)));
             }
             troubled = false;
             return all;

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
@@ -13,6 +14,8 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.log.Log;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -37,6 +40,11 @@ public final class LocalSequencer implements AutoCloseable {
     private final Users users;
     private final OverdueKeys overdue;
     private final int maxLevel;
+    private final List<Consumer<@Nullable StoreException>> timeWaiters = new ArrayList<>();
+
+    @GuardedBy("timeWaiters")
+    private boolean passesTime;
+
     private final WriteSequencer sequencer;
     private final OwnedThread time = new OwnedThread("varve-time", this::keepTime);
 
@@ -142,17 +150,49 @@ public final class LocalSequencer implements AutoCloseable {
     }
 
     /**
-     * Logs that the deadlines up to a time have passed. If the store cannot write, its clock alone decides.
+     * Logs that the deadlines up to now have passed. Callers that arrive during such a write share the next one.
      *
-     * @param then runs when readers see that; must not block
+     * @param callback receives null when readers see that, or why they do not; must not block
      */
-    public void passTime(long micros, Runnable then) {
-        sequencer.submit(Command.logTime(micros), Durability.MAJORITY, outcome -> {
-            if (outcome instanceof Outcome.Failed) {
-                overdue.assumeTime();
+    public void passTime(Consumer<@Nullable StoreException> callback) {
+        synchronized (timeWaiters) {
+            timeWaiters.add(callback);
+            if (passesTime) {
+                return;
             }
-            then.run();
-        });
+            passesTime = true;
+        }
+        passTimeForWaiters();
+    }
+
+    private void passTimeForWaiters() {
+        List<Consumer<@Nullable StoreException>> waiters;
+        synchronized (timeWaiters) {
+            waiters = List.copyOf(timeWaiters);
+            timeWaiters.clear();
+            passesTime = !waiters.isEmpty();
+        }
+        if (!waiters.isEmpty()) {
+            long now = overdue.latestMicros(Consistency.LINEARIZABLE);
+            sequencer.submit(Command.logTime(now), Durability.MAJORITY, outcome -> {
+                StoreException failure =
+                        outcome instanceof Outcome.Failed failed ? assumeTime(now, failed.failure()) : null;
+                waiters.forEach(waiter -> waiter.accept(failure));
+                passTimeForWaiters();
+            });
+        }
+    }
+
+    /** Lets the clock decide if the store cannot write, unless a write in flight may still renew a key. */
+    private @Nullable StoreException assumeTime(long micros, StoreException failure) {
+        if (failure.kind() == StoreException.Kind.OVERLOADED || isBusy()) {
+            return new StoreException(
+                    StoreException.Kind.OVERLOADED,
+                    "the read has to wait for writes, and too many are in flight; try again later",
+                    failure);
+        }
+        overdue.assumeTime(micros);
+        return null;
     }
 
     /** Returns what hides overdue keys from readers. */

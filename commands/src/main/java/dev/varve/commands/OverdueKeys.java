@@ -5,19 +5,19 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoreReader;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
 
 /**
  * Hides keys whose deadline has passed from readers, until {@link KeyExpiry} has deleted them. The log decides, not a
  * clock: a key is absent at a revision if it has a {@link DeadlineRow}, and the {@link ExpiryTime} has reached that.
  *
  * <p>A reader that meets a deadline asks {@link #mayBeOverdue}, which costs a look at the clock. Only if so, it lets
- * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through {@link #live}. A stale
- * read never waits, and goes by the clock of its node. Thread-safe.
+ * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through a {@link #snapshot}. A
+ * stale read never waits, and goes by the clock of its node. Thread-safe.
  */
 public final class OverdueKeys {
 
@@ -80,7 +80,7 @@ public final class OverdueKeys {
     public synchronized boolean needsTime(long micros) {
         state.newDeadlines().take(deadline -> earliestMicros = Math.min(earliestMicros, deadline));
         if (earliestMicros <= micros) {
-            long from = Math.max(earliestMicros, passedMicros(Long.MAX_VALUE) + 1);
+            long from = Math.max(earliestMicros, Math.max(assumedMicros.get(), loggedMicros(Long.MAX_VALUE)) + 1);
             List<byte[]> rows = notes.keys(DeadlineRow.of(from), DeadlineRow.END, 1);
             earliestMicros = rows.isEmpty() ? Long.MAX_VALUE : DeadlineRow.deadlineMicros(rows.getFirst());
         }
@@ -97,44 +97,39 @@ public final class OverdueKeys {
         clockIsSet = true;
     }
 
-    /** Takes the deadlines up to now as passed, although the log cannot say so. */
-    void assumeTime() {
-        assumedMicros.accumulateAndGet(latestMicros(Consistency.STALE), Math::max);
+    /** Takes the deadlines up to a time as passed, although the log cannot say so. */
+    void assumeTime(long micros) {
+        assumedMicros.accumulateAndGet(micros, Math::max);
     }
 
-    private long passedMicros(long revision) {
-        return Math.max(
-                assumedMicros.get(),
-                ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry()));
+    private long loggedMicros(long revision) {
+        return ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry());
     }
 
-    /** Returns the revision of a key in a snapshot, or 0 if it is absent or has expired. May read the disk. */
-    public long revision(Snapshot snapshot, byte[] key, Consistency consistency) {
-        try (Cursor cursor = live(snapshot.keys(KeyRange.closed(key, key), Order.ASCENDING), consistency)) {
-            return cursor.next() ? cursor.revision() : 0;
-        }
-    }
-
-    /** Returns whether a key that a snapshot has had expired by then. May read the disk. */
-    public boolean hasExpired(Snapshot snapshot, byte[] key) {
-        return passedMicros(snapshot.revision()) > 0 && revision(snapshot, key, Consistency.LINEARIZABLE) == 0;
-    }
-
-    /** Returns a cursor that skips the keys that have expired. It owns the given one. */
-    public Cursor live(Cursor all, Consistency consistency) {
-        long byClockMicros = consistency == Consistency.STALE ? latestMicros(consistency) : 0;
-        return new LiveCursor(all, new Predicate<>() {
-            private long passedMicros = -1;
+    /** Returns a snapshot of the store without the keys that have expired. */
+    public Snapshot snapshot(Store store, Consistency consistency) {
+        long byClockMicros = consistency == Consistency.STALE ? latestMicros(consistency) : assumedMicros.get();
+        return store.reader().snapshot(new StoreReader.Expired() {
+            private volatile long passedMicros = -1;
 
             @Override
-            public boolean test(Cursor entry) {
-                long revision = entry.snapshotRevision();
-                passedMicros = passedMicros < 0 ? Math.max(byClockMicros, passedMicros(revision)) : passedMicros;
-                return entry.deadlineMicros() <= passedMicros
-                        && notes.lookup(DeadlineRow.of(entry.deadlineMicros(), entry.key()), revision, false)
+            public boolean test(byte[] key, long deadlineMicros, long revision) {
+                if (passedMicros < 0) {
+                    passedMicros = Math.max(byClockMicros, loggedMicros(revision));
+                }
+                return deadlineMicros <= passedMicros
+                        && notes.lookup(DeadlineRow.of(deadlineMicros, key), revision, false)
                                         .entry()
                                 != null;
             }
         });
+    }
+
+    /** Returns the revision of a key, or 0 if it is absent or has expired. May read the disk. */
+    public long revision(Store store, byte[] key, Consistency consistency) {
+        try (Snapshot now = snapshot(store, consistency);
+                Cursor cursor = now.keys(KeyRange.closed(key, key), Order.ASCENDING)) {
+            return cursor.next() ? cursor.revision() : 0;
+        }
     }
 }

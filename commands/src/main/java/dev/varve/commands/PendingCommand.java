@@ -94,6 +94,9 @@ final class PendingCommand implements WriteCallback {
     /** How many runs were started. */
     int runs;
 
+    /** Whether a slow run was dropped because one of its keys had expired meanwhile. */
+    boolean outrun;
+
     // ---- As a write ----
 
     /** What the command writes. Before its proposal, only a command without operations may have effects. */

@@ -6,6 +6,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -103,6 +104,14 @@ public final class WriteSequencer {
     /** Its write, until that has ended. */
     @GuardedBy("lock")
     private @Nullable PendingCommand timeWrite;
+
+    /** A slow run during which no time is logged, since that has ended an earlier run of its command; or null. */
+    @GuardedBy("lock")
+    private @Nullable Run sheltered;
+
+    /** The commands that need to log the time, and wait for the end of that run. */
+    @GuardedBy("lock")
+    private final List<PendingCommand> heldBack = new ArrayList<>();
 
     /** Whether the holder of the lock has just ended a slow run, and can make the next one. */
     @GuardedBy("lock")
@@ -358,6 +367,11 @@ public final class WriteSequencer {
             await(pending, prior, prior.wait);
             return;
         }
+        if (prior.passedMicros > passedMicros && sheltered != null) {
+            waiting.enqueue(pending);
+            heldBack.add(pending);
+            return;
+        }
         if (prior.passedMicros > passedMicros && isRefused(pending, logTime(prior.nowMicros()))) {
             return;
         }
@@ -483,6 +497,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void startSlowRun(PendingCommand pending) {
         Run run = newRun(pending, true);
+        sheltered = sheltered == null && pending.outrun ? run : sheltered;
         if (takesRun && takenRun == null) {
             takenRun = run;
         } else {
@@ -518,7 +533,16 @@ public final class WriteSequencer {
         try {
             settle();
             takesRun = true;
-            if (run.upsets != upsets || run.prior.pendingMicros <= passedMicros) {
+            if (run == sheltered) {
+                sheltered = null;
+                for (PendingCommand held : heldBack) {
+                    waiting.wake(held);
+                }
+                heldBack.clear();
+            }
+            boolean outrun = run.prior.pendingMicros <= passedMicros;
+            run.pending.outrun |= outrun;
+            if (run.upsets != upsets || outrun) {
                 waiting.wake(run.pending);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 conclude(run);

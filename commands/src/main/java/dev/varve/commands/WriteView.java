@@ -220,7 +220,7 @@ final class WriteView implements KeyView {
         }
         if (deadline != change.formerMicros && deadline != 0) {
             newRows.add(DeadlineRow.of(deadline, key));
-            earliestMicros = Math.min(earliestMicros, deadline);
+            earliestMicros = Math.min(earliestMicros, KeyExpiry.due(deadline));
         }
     }
 

@@ -4,11 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
@@ -234,5 +238,35 @@ final class ExpiryTest {
         log.readFailure = new StoreException(StoreException.Kind.IO, "a store that nobody writes is not swept again");
         sweep.step(10);
         assertThat(sweep.keys()).isEqualTo(9);
+    }
+
+    @Test
+    void aLongRunEndsAlthoughItsKeysKeepExpiring() {
+        log.timeMicros = 1;
+        Write delete = new Write().continueOnFailure(1 << 20);
+        for (int i = 1; i <= 2000; i++) {
+            submit(expiring(Numbers.text(i), i * 1000L));
+            delete.add(new Operation.Delete(Numbers.text(i), null));
+        }
+        log.commitAll();
+        List<Answer> readers = new ArrayList<>();
+        delete.add(new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of();
+            }
+
+            @Override
+            public Result apply(KeyView view) { // Each run takes 2 ms, and a reader meets an overdue key meanwhile.
+                log.timeMicros += 2000;
+                readers.add(submit(Command.logTime(Long.MAX_VALUE)));
+                log.commitAll();
+                return Result.of(true);
+            }
+        });
+
+        Answer answer = finish(delete.command(Sender.SYSTEM));
+        assertThat(answer.failure).isNull();
+        assertThat(readers).allMatch(reader -> reader.given && reader.failure == null);
     }
 }

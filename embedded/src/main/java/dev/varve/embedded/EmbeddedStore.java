@@ -227,7 +227,7 @@ public final class EmbeddedStore extends Store {
             if (entry == null || !mayBeOverdue(found.deadlineMicros())) {
                 return found;
             }
-            long live = liveRevision(key);
+            long live = liveRevision(key, found.deadlineMicros());
             if (live == 0 || live == entry.revision()) {
                 return live == 0 ? Lookup.ABSENT : found;
             }
@@ -244,7 +244,9 @@ public final class EmbeddedStore extends Store {
     public KeyVersion keyVersion(byte[] key) {
         while (true) {
             KeyVersion version = super.keyVersion(key);
-            long live = mayBeOverdue(version.deadlineMicros()) ? liveRevision(key) : version.revision();
+            long live = mayBeOverdue(version.deadlineMicros())
+                    ? liveRevision(key, version.deadlineMicros())
+                    : version.revision();
             if (live == 0 || live == version.revision()) {
                 return live == 0 ? KeyVersion.ABSENT : version;
             }
@@ -270,35 +272,37 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public Cursor range(KeyRange range, Order order) {
-        awaitTime();
-        return sequencer.overdue().live(super.range(range, order), Consistency.LINEARIZABLE);
+        try (Snapshot now = snapshot()) {
+            return now.range(range, order);
+        }
     }
 
     @Override
     public Snapshot snapshot() {
-        awaitTime();
-        return new LiveSnapshot(super.snapshot(), sequencer.overdue());
+        awaitTime(Long.MAX_VALUE);
+        return sequencer.overdue().snapshot(this, Consistency.LINEARIZABLE);
     }
 
     private boolean mayBeOverdue(long deadlineMicros) {
         return sequencer.overdue().mayBeOverdue(deadlineMicros, Consistency.LINEARIZABLE);
     }
 
-    private long liveRevision(byte[] key) {
-        awaitTime();
-        try (Snapshot now = super.snapshot()) {
-            return sequencer.overdue().revision(now, key, Consistency.LINEARIZABLE);
-        }
+    private long liveRevision(byte[] key, long deadlineMicros) {
+        awaitTime(deadlineMicros);
+        return sequencer.overdue().revision(this, key, Consistency.LINEARIZABLE);
     }
 
-    /** Waits until the log has decided all deadlines that have passed by now. */
-    private void awaitTime() {
+    /** Waits until the log has decided the deadlines that have passed by now, and are not after a time. */
+    private void awaitTime(long latestMicros) {
         OverdueKeys overdue = sequencer.overdue();
-        long now = overdue.latestMicros(Consistency.LINEARIZABLE);
-        if (!closing && overdue.mayNeedTime(now) && overdue.needsTime(now)) {
+        long micros = Math.min(latestMicros, overdue.latestMicros(Consistency.LINEARIZABLE));
+        while (!closing && overdue.mayNeedTime(micros) && overdue.needsTime(micros)) {
             CompletableFuture<Boolean> logged = new CompletableFuture<>();
-            sequencer.passTime(now, () -> logged.complete(true));
-            logged.join();
+            sequencer.passTime(failure -> logged.complete(failure == null));
+            if (logged.join()) {
+                return;
+            }
+            LockSupport.parkNanos(this, RETRY_NANOS);
         }
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
@@ -20,6 +21,7 @@ import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -31,6 +33,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -309,10 +312,12 @@ class EmbeddedStoreTest {
                     .faults()
                     .failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC), ".log"), 1, FaultPlan::inputOutputError);
             assertThat(kindOf(() -> store.put(OTHER, OTHER))).isEqualTo(StoreException.Kind.OUTCOME_UNKNOWN);
-            assertThat(store.get(KEY)).isEqualTo(KEY);
-            machine.clock().advance(Duration.ofHours(1));
+            try (Snapshot before = store.snapshot()) {
+                machine.clock().advance(Duration.ofHours(1));
 
-            assertThat(store.get(KEY)).isNull();
+                assertThat(store.get(KEY)).isNull();
+                assertThat(before.get(KEY)).isEqualTo(KEY);
+            }
         }
     }
 
@@ -320,7 +325,7 @@ class EmbeddedStoreTest {
     void theRowsOfDeletedKeysAreSweptAway() {
         try (EmbeddedStore store = open()) {
             Update update = new Update();
-            IntStream.range(0, 3000).forEach(i -> update.put(bytes("s/" + i), KEY, Duration.ofDays(365)));
+            IntStream.range(0, 3000).forEach(i -> update.put(bytes("s/" + i), KEY, ChronoUnit.FOREVER.getDuration()));
             store.update(update);
             store.deleteRange(KeyRange.prefix(bytes("s/")));
             OverdueKeys rows = OverdueKeys.ofMember(store);
@@ -330,6 +335,81 @@ class EmbeddedStoreTest {
                 LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
             }
             assertThat(rows.hasDeadlines()).isFalse();
+        }
+    }
+
+    @Test
+    void aCursorAnnouncesOnlyTheLongValuesOfKeysThatHaveNotExpired() {
+        try (EmbeddedStore store = open()) {
+            store.put(bytes("a"), KEY, Duration.ofHours(1));
+            store.put(bytes("b"), new byte[300_000]);
+            store.put(bytes("c"), new byte[300_000], Duration.ofHours(1));
+            machine.clock().advance(Duration.ofHours(1));
+            try (Cursor cursor = store.range(KeyRange.all())) {
+                assertThat(cursor.longValueAhead()).isEqualTo(300_000);
+                assertThat(cursor.next()).isTrue();
+                assertThat(cursor.longValueAhead()).isZero();
+                assertThat(cursor.next()).isFalse();
+            }
+        }
+    }
+
+    /** Holds the committing thread, as a slow fsync does, until the returned task is run. */
+    private static Runnable stall(Store store) {
+        CompletableFuture<Boolean> stalled = new CompletableFuture<>();
+        CompletableFuture<Boolean> released = new CompletableFuture<>();
+        store.writer()
+                .prepare(new WriteBatch().put(OTHER, OTHER), Durability.MAJORITY, (revision, failure) -> {
+                    stalled.complete(true);
+                    released.join();
+                })
+                .submit();
+        stalled.join();
+        return () -> released.complete(true);
+    }
+
+    @Test
+    void aReadOfAnOverloadedStoreWaitsForARenewalInFlight() {
+        try (EmbeddedStore store = EmbeddedStore.open(
+                CheckedStore.DIRECTORY, OPTIONS.withMaxPendingBytes(1 << 20), machine.environment())) {
+            store.put(KEY, KEY, Duration.ofHours(1));
+            Runnable release = stall(store);
+            List<CompletableFuture<?>> writes = new ArrayList<>();
+            writes.add(store.updateAsync(
+                    new Update().ifExists(KEY).put(KEY, KEY, Duration.ofHours(5)), Durability.MAJORITY));
+            for (int size = 8 << 18; size >= 8; size = size * 15 / 16) {
+                writes.add(store.writeAsync(new WriteBatch().put(OTHER, new byte[size / 8]), Durability.MAJORITY));
+            }
+            machine.clock().advance(Duration.ofHours(1));
+            CompletableFuture<byte @Nullable []> read = CompletableFuture.supplyAsync(() -> store.get(KEY));
+            LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+            release.run();
+
+            assertThat(read.join()).isEqualTo(KEY);
+            assertThat(writes.getFirst().join())
+                    .isInstanceOfSatisfying(
+                            UpdateResult.class,
+                            renewal -> assertThat(renewal.applied()).isTrue());
+        }
+    }
+
+    @Test
+    void readersShareTheWriteOfTheTime() {
+        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+                LocalSequencer sequencer = new LocalSequencer(store, Runnable::run)) {
+            Runnable release = stall(store);
+            long revision = store.revision();
+            List<CompletableFuture<Boolean>> readers = new ArrayList<>();
+            for (int i = 0; i < 100; i++) {
+                CompletableFuture<Boolean> logged = new CompletableFuture<>();
+                machine.clock().advance(Duration.ofMillis(1));
+                sequencer.passTime(failure -> logged.complete(failure == null));
+                readers.add(logged);
+            }
+            release.run();
+
+            assertThat(readers).allMatch(CompletableFuture::join);
+            assertThat(store.revision() - revision).isEqualTo(2);
         }
     }
 }

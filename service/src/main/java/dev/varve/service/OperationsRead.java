@@ -89,7 +89,7 @@ final class OperationsRead {
 
     /** Applies the operations on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
-        try (Snapshot snapshot = isOneKey() && !reading.hasTime() ? null : reading.store.snapshot()) {
+        try (Snapshot snapshot = isOneKey() && !reading.hasTime() ? null : reading.snapshot()) {
             ReadView view = new ReadView(reading, snapshot, false, this::fits);
             try {
                 List<Result> results = apply(view, true);

@@ -88,16 +88,14 @@ public final class RangeEntries implements AutoCloseable {
         }
     }
 
-    private Cursor keys() {
-        try (Snapshot now = store.snapshot()) {
-            return now.keys(query.keys(), query.order());
-        }
-    }
-
     private Cursor open() {
         Cursor opened = cursor;
         if (opened == null) {
-            opened = reading.live(query.withValues() ? store.range(query.keys(), query.order()) : keys());
+            try (Snapshot now = reading.snapshot()) {
+                opened = query.withValues()
+                        ? now.range(query.keys(), query.order())
+                        : now.keys(query.keys(), query.order());
+            }
             cursor = opened;
         }
         return opened;

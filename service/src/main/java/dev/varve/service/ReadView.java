@@ -109,7 +109,7 @@ final class ReadView implements KeyView {
 
     private @Nullable Found inSnapshot(Snapshot of, byte[] key, boolean withValue) {
         KeyRange one = KeyRange.closed(key, key);
-        try (Cursor cursor = reading.live(withValue ? of.range(one, Order.ASCENDING) : of.keys(one, Order.ASCENDING))) {
+        try (Cursor cursor = withValue ? of.range(one, Order.ASCENDING) : of.keys(one, Order.ASCENDING)) {
             return cursor.next()
                     ? new Found(cursor.revision(), cursor.deadlineMicros(), withValue ? cursor.value() : null)
                     : null;

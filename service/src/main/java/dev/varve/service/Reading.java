@@ -3,7 +3,7 @@ package dev.varve.service;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.storage.Cursor;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.util.concurrent.Executor;
@@ -68,30 +68,37 @@ final class Reading {
         return deadlineMicros != 0 && served.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
     }
 
-    /** Returns whether {@link #whenTimeIsLogged} has gone on. Then {@link #live} decides what has expired. */
+    /** Returns whether {@link #whenTimeIsLogged} has gone on. Then a {@link #snapshot} shows what has expired. */
     boolean hasTime() {
         return hasTime;
     }
 
     /** Goes on once the log has decided all deadlines that have passed by now. A stale read goes on at once. */
     void whenTimeIsLogged(Runnable then) {
+        whenTimeIsLogged(Long.MAX_VALUE, then);
+    }
+
+    /** Goes on once the log has decided those of them that are not after a time. */
+    void whenTimeIsLogged(long latestMicros, Runnable then) {
         OverdueKeys overdue = served.overdue();
-        long micros = terms.consistency() == Consistency.STALE ? 0 : overdue.latestMicros(terms.consistency());
+        long micros = terms.consistency() == Consistency.STALE
+                ? 0
+                : Math.min(latestMicros, overdue.latestMicros(terms.consistency()));
         hasTime = true;
         if (overdue.mayNeedTime(micros)) {
             pool.run(
                     request,
                     () -> overdue.needsTime(micros)
-                            ? () -> await(done -> served.awaitTime(micros, terms.deadlineNanos(), done), then)
+                            ? () -> await(done -> served.awaitTime(terms.deadlineNanos(), done), then)
                             : () -> guarded(request, then));
         } else {
             then.run();
         }
     }
 
-    /** Returns a cursor that skips the keys that have expired. */
-    Cursor live(Cursor all) {
-        return served.overdue().live(all, terms.consistency());
+    /** Returns a snapshot without the keys that have expired. */
+    Snapshot snapshot() {
+        return served.overdue().snapshot(store, terms.consistency());
     }
 
     /** Ends a long read whose deadline has passed. */

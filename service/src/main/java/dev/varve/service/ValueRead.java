@@ -4,7 +4,6 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
-import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 
@@ -109,13 +108,13 @@ final class ValueRead {
         if (revision == live || !reading.mayBeOverdue(deadlineMicros)) {
             return true;
         }
-        reading.whenTimeIsLogged(() -> reading.pool.run(reader, () -> {
-            reading.requireTime();
-            try (Snapshot now = store.snapshot()) {
-                live = reading.served.overdue().revision(now, key, reading.terms.consistency());
-            }
-            return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);
-        }));
+        reading.whenTimeIsLogged(
+                deadlineMicros,
+                () -> reading.pool.run(reader, () -> {
+                    reading.requireTime();
+                    live = reading.served.overdue().revision(store, key, reading.terms.consistency());
+                    return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);
+                }));
         return false;
     }
 

@@ -269,7 +269,7 @@ public class Store implements AutoCloseable {
      * memory.
      */
     public @Nullable Entry getEntry(byte[] key) {
-        return reader.entry(key, StoreReader.NOW);
+        return reader.entry(key, StoreReader.NOW, StoreReader.NONE);
     }
 
     /** Like {@link #getEntry}, with the deadline of the key. The answer is never {@link Lookup#COLD}. */
@@ -323,7 +323,7 @@ public class Store implements AutoCloseable {
 
     /** The store as of now, for reading. */
     public Snapshot snapshot() {
-        return reader.snapshot();
+        return reader.snapshot(StoreReader.NONE);
     }
 
     /**

@@ -10,6 +10,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -26,6 +27,15 @@ public final class StoreReader {
 
     /** Stands for the newest visible revision. */
     static final long NOW = Long.MAX_VALUE;
+
+    /** Hides no key. */
+    static final Expired NONE = (key, deadlineMicros, revision) -> false;
+
+    /** Tells whether a key with a deadline has expired as of a registered revision. May read the disk. */
+    @FunctionalInterface
+    public interface Expired {
+        boolean test(byte[] key, long deadlineMicros, long revision);
+    }
 
     private final Path directory;
     private final StateMachine state;
@@ -48,13 +58,15 @@ public final class StoreReader {
 
     /** The entry of a key, or null if there is none. */
     @Nullable
-    Entry entry(byte[] key, long revision) {
+    Entry entry(byte[] key, long revision, Expired expired) {
         requireNonNull(key, "key");
         requireOpen();
         counters.read();
         try {
             StateMachine.Found found = state.get(Frames.USER, key, revision, false);
-            return found == null ? null : new Entry(key, found.value(), found.revision());
+            return found == null || (found.deadlineMicros() != 0 && expired.test(key, found.deadlineMicros(), revision))
+                    ? null
+                    : new Entry(key, found.value(), found.revision());
         } catch (IOException e) {
             throw failure(e);
         }
@@ -119,7 +131,7 @@ public final class StoreReader {
         requireOpen();
         long revision = state.openSnapshot();
         try {
-            return range(range, order, revision, true);
+            return range(range, order, revision, true, NONE);
         } finally {
             state.releaseSnapshot(revision);
         }
@@ -130,22 +142,23 @@ public final class StoreReader {
      *
      * @param withValues false to read no values
      */
-    Cursor range(KeyRange range, Order order, long revision, boolean withValues) {
+    Cursor range(KeyRange range, Order order, long revision, boolean withValues, Expired expired) {
         byte[] start = IndexKey.of(Frames.USER, range.start() == null ? new byte[0] : range.start());
         byte[] end = range.end() == null ? IndexKey.endOf(Frames.USER) : IndexKey.of(Frames.USER, range.end());
         boolean ascending = order == Order.ASCENDING;
+        RangeReader entries = withValues
+                ? state.range(start, end, ascending, revision)
+                : state.index(start, end, ascending, revision);
         return new StoreCursor(
-                withValues
-                        ? state.range(start, end, ascending, revision)
-                        : state.index(start, end, ascending, revision),
+                entries.skipping(item -> expired.test(item.key(), item.entry().deadlineMicros(), revision)),
                 this::requireOpen,
                 this::failure);
     }
 
-    /** Registers the newest visible revision. */
-    Snapshot snapshot() {
+    /** Registers the newest visible revision. Its reads hide the keys that have expired. */
+    public Snapshot snapshot(Expired expired) {
         requireOpen();
-        return new StoreSnapshot(this, state.openSnapshot(), state::releaseSnapshot);
+        return new StoreSnapshot(this, state.openSnapshot(), expired, state::releaseSnapshot);
     }
 
     /** See {@link Store#changes}. */

@@ -9,11 +9,13 @@ final class StoreSnapshot implements Snapshot {
 
     private final StoreReader reader;
     private final long revision;
+    private final StoreReader.Expired expired;
     private final LongConsumer release;
     private volatile boolean released;
 
     /** @param release ends the registration of the revision */
-    StoreSnapshot(StoreReader reader, long revision, LongConsumer release) {
+    StoreSnapshot(StoreReader reader, long revision, StoreReader.Expired expired, LongConsumer release) {
+        this.expired = expired;
         this.reader = reader;
         this.revision = revision;
         this.release = release;
@@ -38,7 +40,7 @@ final class StoreSnapshot implements Snapshot {
 
     @Override
     public @Nullable Entry getEntry(byte[] key) {
-        Entry entry = reader.entry(key, revision);
+        Entry entry = reader.entry(key, revision, expired);
         check(); // After the read: its versions may be dropped as soon as the snapshot is closed.
         return entry;
     }
@@ -46,13 +48,13 @@ final class StoreSnapshot implements Snapshot {
     @Override
     public synchronized Cursor range(KeyRange range, Order order) {
         check();
-        return reader.range(range, order, revision, true);
+        return reader.range(range, order, revision, true, expired);
     }
 
     @Override
     public synchronized Cursor keys(KeyRange range, Order order) {
         check();
-        return reader.range(range, order, revision, false);
+        return reader.range(range, order, revision, false, expired);
     }
 
     @Override

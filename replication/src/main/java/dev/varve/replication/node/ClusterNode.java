@@ -396,7 +396,7 @@ final class ClusterNode implements ServedStore {
     }
 
     @Override
-    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+    public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         replicated.awaitTime(deadlineNanos, callback);
     }
 

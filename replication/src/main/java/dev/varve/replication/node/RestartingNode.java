@@ -337,8 +337,8 @@ public final class RestartingNode implements ServedStore {
     }
 
     @Override
-    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        ifUsable(callback, () -> node.awaitTime(micros, deadlineNanos, callback));
+    public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        ifUsable(callback, () -> node.awaitTime(deadlineNanos, callback));
     }
 
     @Override

@@ -57,12 +57,11 @@ public interface ServedStore extends AutoCloseable {
     OverdueKeys overdue();
 
     /**
-     * Waits until the store says that the deadlines up to a time have passed, as far as they have by the leader's
-     * clock.
+     * Waits until the store says that the deadlines have passed which are due now by the leader's clock.
      *
      * @param callback receives null once it does, or why it did not before the deadline; must not block
      */
-    void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+    void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback);
 
     /**
      * Changes the members or the leader of the cluster, whichever node decides that. Never blocks.

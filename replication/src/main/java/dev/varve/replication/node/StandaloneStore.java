@@ -96,8 +96,8 @@ public final class StandaloneStore implements ServedStore {
     }
 
     @Override
-    public void awaitTime(long micros, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        sequencer.passTime(micros, () -> callback.accept(null));
+    public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        sequencer.passTime(callback);
     }
 
     @Override

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Write;
 import dev.varve.replication.messages.Commands;
-import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -35,12 +34,10 @@ class OverdueKeysTest {
         long now = node.overdue().latestMicros(Consistency.LINEARIZABLE);
         if (node.overdue().needsTime(now)) {
             CompletableFuture<@Nullable StoreException> logged = new CompletableFuture<>();
-            node.awaitTime(now, soon(), logged::complete);
+            node.awaitTime(soon(), logged::complete);
             assertThat(logged.get()).isNull();
         }
-        try (Snapshot snapshot = node.store().snapshot()) {
-            return node.overdue().revision(snapshot, KEY, Consistency.LINEARIZABLE);
-        }
+        return node.overdue().revision(node.store(), KEY, Consistency.LINEARIZABLE);
     }
 
     private static long put(ServedStore node, Duration timeToLive) throws Exception {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,8 @@ public final class RangeReader implements Closeable {
     private int lastLength = -1;
 
     private int chunkEntries;
+    private Predicate<RangeItem> expired = item -> false;
+
     private boolean exhausted;
     private boolean closed;
 
@@ -91,6 +94,12 @@ public final class RangeReader implements Closeable {
         this.snapshots = snapshots;
         this.lengths = lengths;
         this.chunkEntries = Math.clamp(lengths.expected(), MIN_CHUNK_ENTRIES, MAX_CHUNK_ENTRIES);
+    }
+
+    /** Skips the entries that have expired, before their values are read. Asks only about those with a deadline. */
+    public RangeReader skipping(Predicate<RangeItem> hasExpired) {
+        expired = hasExpired;
+        return this;
     }
 
     /**
@@ -334,12 +343,16 @@ public final class RangeReader implements Closeable {
         return isLong(next) && !chunk.isEmpty();
     }
 
-    /** Adds an entry to the chunk, unless it is deleted. Returns the size of key and value. */
+    /** Adds an entry to the chunk, unless it is deleted or has expired. Returns the size of key and value. */
     private int take(byte[] key, int length, IndexEntry entry) throws IOException {
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
             return 0;
         }
-        chunk.add(new RangeItem(key, length, entry));
+        RangeItem item = new RangeItem(key, length, entry);
+        if (entry.deadlineMicros() != 0 && expired.test(item)) {
+            return 0;
+        }
+        chunk.add(item);
         return length + entry.valueLength();
     }
 
