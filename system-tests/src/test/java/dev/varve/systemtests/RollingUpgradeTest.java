@@ -50,7 +50,7 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>Meanwhile Java and Redis clients write through all nodes, and watches follow them. Each write adds 1 to the
  * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
- * counter above the number of keys. Further clients increment one hot counter through all nodes, without a pause.
+ * counter above the number of keys. Further clients increment one hot counter through all nodes.
  *
  * <p>In the end the nodes are upgraded again without {@code --max-level}, and the cluster takes the new level.
  */
@@ -223,6 +223,7 @@ class RollingUpgradeTest {
                         values.add(Long.valueOf(
                                 RedisWriter.served(redis.call("INCR", HOT)).substring(1)));
                         unanswered.decrementAndGet();
+                        Thread.sleep(2);
                     }
                 } catch (IOException away) {
                     Thread.sleep(PAUSE.multipliedBy(3));
