@@ -44,6 +44,10 @@ public record Marker(String id, String keyCheck) {
             throw new UnsupportedVersionException("The repository needs a newer Varve: it has format " + format
                     + ", and this program reads format " + FORMAT + ".");
         }
-        return new Marker(json.text("id"), json.text("keyCheck"));
+        String id = json.text("id");
+        if (!id.matches("[0-9a-f]{32}")) { // A restore makes the name of a file from it.
+            throw new DamagedObjectException(OBJECT, "its id is not valid");
+        }
+        return new Marker(id, json.text("keyCheck"));
     }
 }

@@ -27,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.Locale;
 import java.util.Set;
 
@@ -95,7 +96,8 @@ final class ReplayedStore implements Closeable {
     }
 
     /**
-     * Checks the directory, the moment, the objects and the free space. Only then does it download and replay.
+     * Checks the directory, the moment, the objects and the free space. Only then does it download and replay. If a
+     * file of the backup is missing or damaged, an older backup and a longer replay may still give the same state.
      *
      * @param path an empty directory, or that of an unfinished restore
      */
@@ -104,9 +106,34 @@ final class ReplayedStore implements Closeable {
             throws IOException {
         RestoreDirectory.requireEmpty(environment.files(), path);
         RestorePlan plan = RestorePlan.find(repository, moment, progress);
+        Set<BackupFile> usable = new HashSet<>(repository.files().keySet());
+        while (true) {
+            try {
+                return open(repository, environment, path, plan, usable, progress);
+            } catch (DamagedObjectException e) {
+                BackupFile file = BackupFile.parse(e.object());
+                if (file == null || moment instanceof Moment.OfBackup) {
+                    throw e;
+                }
+                usable.remove(file);
+                plan = plan.fromOlderBackup(usable).orElseThrow(() -> e);
+                progress.note("Warning: " + e.getMessage() + " The restore starts from the older backup "
+                        + plan.backup().name() + ", and reaches the same state.");
+            }
+        }
+    }
+
+    private static ReplayedStore open(
+            OpenRepository repository,
+            Environment environment,
+            Path path,
+            RestorePlan plan,
+            Set<BackupFile> usable,
+            ProgressListener progress)
+            throws IOException {
         Description description = repository.description(plan.backup().name());
         ManifestState manifest = description.state();
-        requireFiles(repository, description);
+        requireFiles(description, usable);
         RestorePlan.Pieces pieces = plan.pieces();
         requireSpace(environment, path, plan.backup().sizeBytes(), pieces.sizeBytes(), progress);
 
@@ -125,10 +152,9 @@ final class ReplayedStore implements Closeable {
         }
     }
 
-    private static void requireFiles(OpenRepository repository, Description description) throws IOException {
-        Set<BackupFile> stored = repository.files().keySet();
+    private static void requireFiles(Description description, Set<BackupFile> usable) throws IOException {
         for (BackupFile file : description.files()) {
-            if (!stored.contains(file)) {
+            if (!usable.contains(file)) {
                 throw DamagedObjectException.missing(file.object());
             }
         }

@@ -7,6 +7,7 @@ import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -61,10 +63,10 @@ record RestorePlan(
         }
         Period last = catalog.periods().getLast();
         return switch (moment) {
-            case Moment.Latest _ -> latest(catalog, ends);
+            case Moment.Latest _ -> latest(catalog, ends, progress);
             case Moment.AtTime(Instant time)
             when time.isAfter(last.to().plus(ROUNDING)) -> {
-                RestorePlan plan = latest(catalog, ends);
+                RestorePlan plan = latest(catalog, ends, progress);
                 progress.note("Warning: the repository ends at " + Times.show(last.to()) + ", before "
                         + Times.show(time) + ". Its last write is restored.");
                 yield plan;
@@ -90,7 +92,8 @@ record RestorePlan(
     }
 
     /** Refuses if damage hides later writes. Otherwise the restore would silently go back further than asked. */
-    private static RestorePlan latest(Catalog catalog, List<PieceName> ends) throws BackupException {
+    private static RestorePlan latest(Catalog catalog, List<PieceName> ends, ProgressListener progress)
+            throws BackupException {
         Period period = catalog.periods().getLast();
         String remedy = " The latest moment that can be restored is " + end(period) + ".";
         for (DamagedObjectException damage : catalog.damage()) {
@@ -104,10 +107,17 @@ record RestorePlan(
                     end.timeline().incarnation() == period.incarnation() && end.lastIndex() <= period.lastIndex();
             if (end.until().isAfter(period.to()) && !covered) {
                 throw new BackupException("The repository has writes up to " + Times.show(end.until())
-                        + ", but an object before them is missing or damaged. 'varve backup verify' shows more."
-                        + remedy);
+                        + ", but an object before them is missing or damaged, or the backup before them was never"
+                        + " finished. 'varve backup verify' names damaged objects." + remedy);
             }
         }
+        catalog.periods().stream()
+                .filter(other -> other.incarnation() == period.incarnation())
+                .filter(other -> other.lastRevision() > period.lastRevision())
+                .max(Comparator.comparingLong(Period::lastRevision))
+                .ifPresent(further -> progress.note("Warning: the newest state ends at revision "
+                        + period.lastRevision() + ", but an older one has more writes. The newest may be of a node"
+                        + " that lagged, or of an old copy. To restore the other one, give " + end(further) + "."));
         return new RestorePlan(catalog, period, period.backups().getLast(), period.lastRevision(), Instant.MAX);
     }
 
@@ -240,6 +250,18 @@ record RestorePlan(
     private static String revisions(Period period) {
         return BackupName.revisionText(period.incarnation(), period.firstRevision()) + " to "
                 + BackupName.revisionText(period.incarnation(), period.lastRevision());
+    }
+
+    /** Returns the plan that reaches the same state from the newest older backup that needs only these files. */
+    Optional<RestorePlan> fromOlderBackup(Set<BackupFile> usable) throws IOException {
+        List<Backup> backups = period.backups();
+        for (Backup older : backups.subList(0, backups.indexOf(backup)).reversed()) {
+            if (usable.containsAll(
+                    catalog.repository().description(older.name()).files())) {
+                return Optional.of(new RestorePlan(catalog, period, older, lastRevision, lastTime));
+            }
+        }
+        return Optional.empty();
     }
 
     /**

@@ -10,6 +10,7 @@ import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
+import dev.varve.backup.format.Marker;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
@@ -251,6 +252,69 @@ class RestoreTest {
         Path file = source.objectsIn("files").getLast();
         source.machine.files().delete(file);
         refused(Moment.LATEST, file.getFileName() + " is missing", "varve backup verify");
+    }
+
+    @Test
+    void anOlderBackupAndTheLogStandInForABackupThatLacksAFile() throws IOException {
+        writeSixKeys();
+        Backup first = Catalog.read(source.repository()).backups().getFirst();
+        List<Path> ofFirst = source.objectsIn("files");
+        Backup second = source.backUp();
+        source.pass(MINUTE);
+        long revision = source.put("g", "");
+        Instant time = source.now().plusSeconds(1);
+        source.pass(MINUTE);
+        source.archive();
+        Path file = source.objectsIn("files").stream()
+                .filter(path -> !ofFirst.contains(path))
+                .findFirst()
+                .orElseThrow();
+        source.machine.files().delete(file);
+
+        for (Moment moment : List.of(Moment.LATEST, source.revision(revision), new Moment.AtTime(time))) {
+            try (Restored restored = source.restore(moment)) {
+                assertThat(String.join("", restored.keys())).isEqualTo("0abcdefg");
+                assertThat(restored.notes())
+                        .singleElement()
+                        .asString()
+                        .contains(
+                                file.getFileName() + " is missing", first.name().toString());
+            }
+        }
+        refused(new Moment.OfBackup(second.name()), file.getFileName() + " is missing");
+    }
+
+    @Test
+    void latestWarnsIfAnEarlierBackupHasLaterWrites() throws IOException {
+        source.put("a", "");
+        Backup first = source.backUp();
+        Description old = source.repository().description(first.name());
+        source.pass(MINUTE);
+        source.put("b", "");
+        Backup current = source.backUp();
+        source.pass(MINUTE);
+        Description stale = Description.of(
+                old.state(),
+                old.files(),
+                "a follower that lags",
+                Times.micros(source.now()),
+                old.backup().clusterMicros());
+        source.repository().write(stale.backup().name().object(), stale::writeTo);
+
+        try (Restored restored = source.restore(Moment.LATEST)) {
+            assertThat(restored.keys()).containsExactly("a");
+            assertThat(restored.notes())
+                    .singleElement()
+                    .asString()
+                    .contains("--to " + BackupName.revisionText(current.incarnation(), current.revision()));
+        }
+    }
+
+    @Test
+    void theIdOfARepositoryIsNeverUsedAsAPath() throws IOException {
+        writeSixKeys();
+        source.repository().write(Marker.OBJECT, new Marker("/../../elsewhere", "")::writeTo);
+        refused(Moment.LATEST, "varve-repository is damaged: its id is not valid");
     }
 
     @Test

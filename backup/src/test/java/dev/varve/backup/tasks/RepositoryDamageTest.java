@@ -109,8 +109,10 @@ class RepositoryDamageTest {
         Verification.Result result = scene.verify();
         assertThat(result.spoiled()).containsExactly(backups.getLast().name());
         assertThat(result.lost()).as("the older backup and the log cover it").isEmpty();
+        scene.assertRestoresLatest();
 
         scene.repository.delete(object);
+        scene.assertRestoresLatest();
         assertThat(scene.verify().damage()).singleElement().matches(DamagedObjectException::isMissing);
         var _ = scene.create();
         assertThat(scene.verify().damage()).isEmpty();
