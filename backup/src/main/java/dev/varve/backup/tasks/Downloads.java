@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -73,11 +74,26 @@ final class Downloads implements AutoCloseable {
             Path other = parent.resolve(name);
             try {
                 if (DIRECTORY.matcher(name).matches() && modifiedMicros(other) < before) {
-                    clear(other);
-                    files.delete(other);
+                    remove(other);
                 }
             } catch (IOException e) {
                 // It belongs to another user, or another command removes it.
+            }
+        }
+    }
+
+    /**
+     * Other users may write the parent, and may have put a link to a store there. The first deletion removes such a
+     * link without following it. A store that takes its place afterwards has more than the one file of a download.
+     */
+    private void remove(Path other) throws IOException {
+        try {
+            files.delete(other);
+        } catch (DirectoryNotEmptyException e) {
+            List<String> names = files.list(other);
+            if (names.size() == 1 && FileName.parse(names.getFirst()).isPresent()) {
+                files.delete(other.resolve(names.getFirst()));
+                files.delete(other);
             }
         }
     }

@@ -59,7 +59,13 @@ public final class Verification {
             List<DamagedObjectException> damage,
             List<BackupName> spoiled,
             List<BackupStatus.Span> lost,
-            List<Period> periods) {}
+            List<Period> periods) {
+
+        /** True if the repository has a backup, and nothing is damaged or missing. */
+        public boolean passed() {
+            return damage.isEmpty() && !periods.isEmpty();
+        }
+    }
 
     private final OpenRepository repository;
     private final ProgressListener progress;
@@ -76,10 +82,10 @@ public final class Verification {
         this.progress = progress;
     }
 
-    /** Verifies a repository. If nothing is damaged, it tries to note the time in the repository. */
+    /** Verifies a repository. If it passes, this tries to note the time in the repository. */
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
         Result result = new Verification(repository, progress).verify();
-        if (result.damage().isEmpty()) {
+        if (result.passed()) {
             try {
                 repository.write(OBJECT, out -> {});
             } catch (IOException e) {

@@ -23,7 +23,8 @@ import picocli.CommandLine.Mixin;
         name = "verify",
         description = {
             "Reads every object of a repository, and names the damaged and missing ones.",
-            "It also shows the backups and the times that they spoil. The exit code is 1 if there are any."
+            "It also shows the backups and the times that they spoil. The exit code is 1 if there are any,"
+                    + " or if the repository has no backup."
         })
 final class BackupVerifyCommand implements Callable<Integer> {
 
@@ -53,7 +54,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
         } else {
             printText(result);
         }
-        return result.damage().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        return result.passed() ? ExitCode.OK : ExitCode.FAILED;
     }
 
     private void printJson(Verification.Result result) throws IOException {
@@ -77,7 +78,10 @@ final class BackupVerifyCommand implements Callable<Integer> {
     private void printText(Verification.Result result) throws IOException {
         String read = "Read " + Reports.count(result.objects(), "object") + ", " + Sizes.show(result.sizeBytes()) + ".";
         if (result.damage().isEmpty()) {
-            console.println(read + " Nothing is damaged or missing.");
+            console.println(read
+                    + (result.passed()
+                            ? " Nothing is damaged or missing."
+                            : " The repository has no backup, so nothing can be restored. Run 'varve backup create'."));
             return;
         }
         for (DamagedObjectException damage : result.damage()) {

@@ -11,6 +11,7 @@ import dev.varve.server.VarveServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -137,6 +138,25 @@ class BackupCommandsTest {
         assertThat(output("log", "--to", "2000-01-01T00:00:00Z")).isEmpty();
         assertThat(shell.err()).startsWith("No archived change matches.");
         assertThat(output("list")).contains("o====");
+    }
+
+    @Test
+    void aRepositoryWithoutABackupDoesNotPassAVerification() throws IOException {
+        Files.delete(
+                Path.of(repository, "backups", output("create", "-o", "raw").strip()));
+        assertThat(backup("verify")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains("has no backup, so nothing can be restored");
+        assertThat(output("list")).contains("never verified");
+    }
+
+    @Test
+    void aLinkInTheWorkDirectoryIsNotTakenForAnAbandonedDownload() throws IOException {
+        Path other = Files.createDirectory(directory.resolve("other"));
+        Path table = Files.createFile(other.resolve("0000000100000003.table"));
+        Files.setLastModifiedTime(table, FileTime.fromMillis(0));
+        Files.createSymbolicLink(directory.resolve("varve-backup-0123456789abcdef"), other);
+        var _ = output("create");
+        assertThat(table).exists();
     }
 
     @Test
