@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds the deadline rows that no key needs. A plain put or delete reads nothing, so it leaves the row of its key in
  * place, perhaps for a year. The sweep walks all rows piece by piece, and counts those that are needed. It takes a
- * fiftieth of the time of one thread, and half of it where many rows are stale. Used by one thread, that of
- * {@link KeyExpiry}.
+ * fiftieth of the time of one thread, and half of that time where many rows are stale. Used by one thread,
+ * that of {@link KeyExpiry}.
  */
 final class DeadlineSweep {
 
@@ -35,8 +35,8 @@ final class DeadlineSweep {
     private long counted;
     private long dueMicros;
 
-    /** The keys with a deadline that the last complete pass has found. */
-    private volatile long keys;
+    /** The keys with a deadline that the last complete pass has found, or -1. */
+    private volatile long keys = -1;
 
     DeadlineSweep(StateReader state) {
         this.state = state;
@@ -52,10 +52,10 @@ final class DeadlineSweep {
     }
 
     /** Forgets all that it knows, since the store has no rows or this node does not lead. */
-    void reset() {
+    void reset(boolean leads) {
         from = null;
         revision = -1;
-        keys = 0;
+        keys = leads ? 0 : -1;
         dueMicros = 0;
     }
 
@@ -63,6 +63,7 @@ final class DeadlineSweep {
     List<byte[]> step(int rowsMax) {
         long begin = state.clusterMicros();
         boolean waits = dueMicros == 0 || (from == null && revision == state.revision());
+        keys = dueMicros == 0 ? -1 : keys;
         dueMicros = begin + PASS_MICROS;
         if (waits) {
             return List.of();

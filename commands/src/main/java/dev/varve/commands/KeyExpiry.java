@@ -38,7 +38,7 @@ public final class KeyExpiry implements AutoCloseable {
     /**
      * What a leader knows of deadlines.
      *
-     * @param keys the keys with a deadline, as the last complete sweep has counted them
+     * @param keys the keys with a deadline, as the last complete sweep has counted them; -1 if there is none
      * @param expired the keys that this node has deleted at their deadline since its start
      * @param backlogMicros how long ago the earliest key expired that is not deleted yet; 0 if there is none
      */
@@ -106,6 +106,7 @@ public final class KeyExpiry implements AutoCloseable {
     void end() {
         leads = false;
         next.set(NEVER);
+        thread.wake();
     }
 
     /** Called when a write is visible. */
@@ -135,7 +136,7 @@ public final class KeyExpiry implements AutoCloseable {
             long now = state.clusterMicros();
             long sweepMicros = sweeps ? sweep.dueMicros() : NEVER;
             if (deadline == NEVER) {
-                sweep.reset();
+                sweep.reset(leads);
                 thread.await(NEVER);
             } else if (deadline <= now) {
                 looksAt = deadline;

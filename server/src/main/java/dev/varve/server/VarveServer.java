@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -87,15 +88,21 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(options, Environment.system(), onLive);
+        return start(options, Environment.system(), onLive, new LevelLog(options.maxLevel())::look);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {});
+        return start(options, environment, () -> {}, new LevelLog(options.maxLevel())::look);
     }
 
-    private static VarveServer start(ServerOptions options, Environment environment, Runnable onLive) {
+    /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
+    static VarveServer startScratch(ServerOptions options, Environment environment) {
+        return start(options, environment, () -> {}, level -> {});
+    }
+
+    private static VarveServer start(
+            ServerOptions options, Environment environment, Runnable onLive, IntConsumer levels) {
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
@@ -111,7 +118,7 @@ public final class VarveServer implements AutoCloseable {
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             served = open(options, cluster, profile, environment, reads, http::awaiting);
-            everySecond(ports.loops(), served, new LevelLog(profile.maxLevel()));
+            everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
@@ -132,11 +139,11 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */
-    private static void everySecond(EventLoops loops, ServedStore served, LevelLog levels) {
+    private static void everySecond(EventLoops loops, ServedStore served, IntConsumer levels) {
         try {
             served.users().known().uses().sweep();
             if (served.store().revision() > 0) { // A new store gets its level with its first write.
-                levels.look(served.level());
+                levels.accept(served.level());
             }
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);

@@ -84,7 +84,7 @@ final class WarmUp implements AutoCloseable {
         long begin = environment.ticker().nanos();
         int rounds = 0;
         try (MemoryFiles files = new MemoryFiles();
-                VarveServer scratch = VarveServer.start(options(), environment(files))) {
+                VarveServer scratch = VarveServer.startScratch(options(), environment(files))) {
             byte[] requests = requests().getBytes(US_ASCII);
             while (rounds < ROUNDS
                     && !thread.isStopping()

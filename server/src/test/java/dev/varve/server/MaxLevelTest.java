@@ -104,7 +104,9 @@ class MaxLevelTest {
 
             restart(cluster, "c");
             HttpCluster.until("the level rises", () -> cluster.status("b", EXPIRING, null, "x") == 204);
-            assertThat(cluster.call("b", "GET /v1/cluster", null, "").text()).contains("\"level\":2,");
+            assertThat(cluster.call("b", "GET /v1/cluster", null, "").text())
+                    .as("a deadline raises it further by itself")
+                    .containsAnyOf("\"level\":2,", "\"level\":4,");
         }
     }
 

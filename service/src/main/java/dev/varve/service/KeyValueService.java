@@ -196,6 +196,16 @@ public final class KeyValueService {
         return served.users().known().nowMicros();
     }
 
+    /** Returns the keys with a deadline as this node has last counted them, or 0. Only the leader counts them. */
+    public long keysWithDeadline() {
+        return Math.max(0, served.sequencerStats().expiry().keys());
+    }
+
+    /** Returns how many expired keys this node has deleted since its start. */
+    public long expiredKeys() {
+        return served.sequencerStats().expiry().expired();
+    }
+
     /** Returns an upper limit of the number of keys; 0 if the caller may not read all of them. */
     public long keysAtMost(Caller caller) {
         try {

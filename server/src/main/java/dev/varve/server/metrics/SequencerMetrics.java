@@ -2,6 +2,7 @@ package dev.varve.server.metrics;
 
 import dev.varve.commands.SequencerStats;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
+import java.util.ArrayList;
 import java.util.List;
 
 /** The metrics of the writes that this node's sequencer is processing. */
@@ -10,7 +11,7 @@ final class SequencerMetrics {
     private SequencerMetrics() {}
 
     static List<MetricSnapshot> collect(SequencerStats stats) {
-        return List.of(
+        List<MetricSnapshot> metrics = new ArrayList<>(List.of(
                 Snapshots.gauge("varve_commands_in_flight", "Writes that are not answered yet.", (long)
                         stats.commandsInFlight()),
                 Snapshots.gauge(
@@ -19,10 +20,6 @@ final class SequencerMetrics {
                         stats.bytesInFlight()),
                 Snapshots.gauge("varve_commands_waiting", "Writes whose conditions are not decided yet.", (long)
                         stats.waitingCommands()),
-                Snapshots.gauge(
-                        "varve_keys_with_deadline",
-                        "Keys that will expire, as the leader's last sweep has counted them.",
-                        stats.expiry().keys()),
                 Snapshots.counter(
                         "varve_expired_keys",
                         "Keys that this node has deleted at their deadline, as the leader.",
@@ -30,6 +27,13 @@ final class SequencerMetrics {
                 Snapshots.gauge(
                         "varve_expiry_backlog_seconds",
                         "How long ago the earliest key expired that the leader has not deleted yet.",
-                        stats.expiry().backlogMicros() / 1e6));
+                        stats.expiry().backlogMicros() / 1e6)));
+        if (stats.expiry().keys() >= 0) {
+            metrics.add(Snapshots.gauge(
+                    "varve_keys_with_deadline",
+                    "Keys that will expire, as the leader's last sweep has counted them.",
+                    stats.expiry().keys()));
+        }
+        return metrics;
     }
 }

@@ -180,11 +180,12 @@ final class KeyCommands {
 
     /** Converts a deadline into a time of the wall clock. */
     private static long wallMillis(long deadline, Times times) {
-        return rounded(deadline - times.clusterMicros() + times.wallMicros());
+        long ahead = times.wallMicros() - times.clusterMicros();
+        return rounded(ahead > 0 && deadline > Long.MAX_VALUE - ahead ? Long.MAX_VALUE : deadline + ahead);
     }
 
     private static long rounded(long thousandths) {
-        return (thousandths + 500) / 1000;
+        return thousandths / 1000 + (thousandths % 1000 >= 500 ? 1 : 0);
     }
 
     /** Converts the deadline of a key. */

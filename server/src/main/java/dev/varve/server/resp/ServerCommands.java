@@ -93,9 +93,14 @@ final class ServerCommands {
                 "Stats",
                         lines(
                                 "total_connections_received:" + server.connectionsReceived(),
-                                "total_commands_processed:" + server.requestsAnswered()),
+                                "total_commands_processed:" + server.requestsAnswered(),
+                                "expired_keys:" + server.keys().expiredKeys()),
                 "Replication", lines("connected_slaves:" + server.reachedMembers()),
-                "Keyspace", keys == 0 ? "" : lines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
+                "Keyspace",
+                        keys == 0
+                                ? ""
+                                : lines("db0:keys=" + keys + ",expires="
+                                        + server.keys().keysWithDeadline() + ",avg_ttl=0"));
     }
 
     private static String lines(String... lines) {

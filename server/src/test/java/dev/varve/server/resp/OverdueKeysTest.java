@@ -142,4 +142,21 @@ class OverdueKeysTest {
         assumeTrue(watched, "the machine was too slow to watch the key in time");
         assertThat(client.call("EXISTS", "l")).isEqualTo(client.call("EXISTS", "none"));
     }
+
+    @Test
+    void theLatestDeadlineIsInTheFuture() throws IOException {
+        client.call("SET", "k", "v");
+        client.call("PEXPIREAT", "k", Long.toString(Long.MAX_VALUE));
+        assertThat(client.call("PEXPIRETIME", "k")).matches(":92233\\d{11}");
+        assertThat(client.call("EXPIRETIME", "k")).matches(":92233\\d{8}");
+    }
+
+    @Test
+    void infoCountsTheKeysThatHaveExpired() throws IOException {
+        expire();
+        for (int i = 0; i < 3000 && !client.call("INFO", "stats").contains("expired_keys:1"); i++) {
+            pause(Duration.ofMillis(10));
+        }
+        assertThat(client.call("INFO", "stats")).contains("expired_keys:1");
+    }
 }
