@@ -21,6 +21,11 @@ final class JsonFields {
 
     private static final JsonFactory JSON = new JsonFactory();
 
+    /** Enough for the description of about 100,000 files, and small enough for the heap of a command. */
+    private static final int MIB_MAX = 32;
+
+    private static final int BYTES_MAX = MIB_MAX << 20;
+
     private final String object;
     private final Map<String, String> texts = new HashMap<>();
     private final Map<String, Long> numbers = new HashMap<>();
@@ -31,12 +36,16 @@ final class JsonFields {
     }
 
     /** Returns a JSON object with the fields that the argument writes. */
-    static byte[] encode(Consumer<JsonGenerator> fields) {
+    static byte[] encode(Consumer<JsonGenerator> fields) throws BackupException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (JsonGenerator json = JSON.createGenerator(ObjectWriteContext.empty(), bytes)) {
             json.writeStartObject();
             fields.accept(json);
             json.writeEndObject();
+        }
+        if (bytes.size() > BYTES_MAX) {
+            throw new BackupException("The store has too many files for a backup: their description is larger than "
+                    + MIB_MAX + " MiB. Compact the store, and repeat the backup.");
         }
         return bytes.toByteArray();
     }
@@ -47,8 +56,12 @@ final class JsonFields {
      * @param object name of the object, for errors
      */
     static JsonFields read(String object, InputStream in) throws IOException {
+        byte[] bytes = in.readNBytes(BYTES_MAX + 1);
+        if (bytes.length > BYTES_MAX) {
+            throw new DamagedObjectException(object, "it is larger than " + MIB_MAX + " MiB");
+        }
         JsonFields fields = new JsonFields(object);
-        try (JsonParser json = JSON.createParser(ObjectReadContext.empty(), in.readAllBytes())) {
+        try (JsonParser json = JSON.createParser(ObjectReadContext.empty(), bytes)) {
             if (json.nextToken() != JsonToken.START_OBJECT) {
                 throw new DamagedObjectException(object, "it is not a JSON object");
             }

@@ -217,7 +217,7 @@ public final class DirectoryRepository implements Repository {
     @Override
     public void removeLeftovers(Instant before) throws IOException {
         for (String folder : folders("")) {
-            if (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, LOCKS)
+            if (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, LOCKS, DAMAGED)
                     .contains(folder)) {
                 removeLeftovers(root.resolve(folder), Times.micros(before));
             }

@@ -11,7 +11,7 @@ import java.util.List;
 
 /**
  * Stores objects under names such as {@code files/NAME}. The part of a name before its last slash is its folder. Names
- * have only ASCII letters, digits and {@code - . /}. Creating an instance touches nothing. Thread-safe.
+ * have only ASCII letters, digits and {@code - _ . /}. Creating an instance touches nothing. Thread-safe.
  *
  * <p>A listing shows every put and delete that has returned. Implementations retry what is worth retrying. They throw
  * {@link BackupException} where a repetition cannot help, as when the credentials are refused.
@@ -20,6 +20,9 @@ public interface Repository extends Closeable {
 
     /** The folder of the locks of running commands. */
     String LOCKS = "locks";
+
+    /** The folder of the marks of damaged and missing objects. */
+    String DAMAGED = "damaged";
 
     /** Writes the bytes of an object. It may be called again for a retry, and does not close the stream. */
     @FunctionalInterface

@@ -15,8 +15,10 @@ import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Makes one backup: takes a hold, copies the files that the repository lacks, and writes the description. An
@@ -24,8 +26,8 @@ import java.util.Map;
  */
 public final class BackupCreation {
 
-    /** How many holds in a row may end before one file is stored. */
-    private static final int HOLDS_MAX = 5;
+    /** How many holds in a row may end before one file is stored. It is less than the four that a node grants. */
+    private static final int HOLDS_MAX = 3;
 
     /**
      * A finished backup.
@@ -47,6 +49,10 @@ public final class BackupCreation {
     private final Path workDirectory;
     private final TaskContext context;
     private final HoldListener onHold;
+
+    /** The damaged objects that this backup has copied again. */
+    private final Set<String> repaired = new HashSet<>();
+
     private int copiedFiles;
     private long copiedBytes;
 
@@ -109,7 +115,9 @@ public final class BackupCreation {
                 } catch (HoldEndedException e) {
                     fruitless = copiedFiles > copiedBefore ? 0 : fruitless;
                     if (fruitless >= HOLDS_MAX) {
-                        throw e;
+                        throw new HoldEndedException(TaskContext.sentence(e) + " That happened to " + HOLDS_MAX
+                                + " holds in a row. " + address + " may reach several nodes, as a load balancer does."
+                                + " Name each node in --url. A hold that is left ends after five minutes.");
                     }
                     context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
@@ -136,7 +144,9 @@ public final class BackupCreation {
         OpenRepository repository = open();
         onHold.held(backup);
         try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
-            List<BackupFile> missing = missing(repository, description);
+            Set<String> damaged = DamageRecord.read(repository.objects());
+            damaged.removeAll(repaired);
+            List<BackupFile> missing = missing(repository, description, damaged);
             long bytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
             context.progress().begin("Copying", bytes, ProgressListener.Unit.BYTES);
             for (BackupFile file : missing) {
@@ -144,8 +154,11 @@ public final class BackupCreation {
                 repository.write(file.object(), out -> downloads.writeTo(file, out));
                 copiedFiles++;
                 copiedBytes += file.sizeBytes();
+                if (damaged.contains(file.object())) {
+                    noteRepair(repository, file.object());
+                }
             }
-            missing = missing(repository, description);
+            missing = missing(repository, description, Set.of());
             if (!missing.isEmpty()) {
                 throw new IOException("The object " + missing.getFirst().object()
                         + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
@@ -156,6 +169,18 @@ public final class BackupCreation {
             repository.write(backup.name().object(), description::writeTo);
         }
         return new Result(repository, backup, copiedFiles, copiedBytes);
+    }
+
+    /** A mark that stays only makes prunes keep more, so it does not fail the backup. */
+    private void noteRepair(OpenRepository repository, String object) {
+        repaired.add(object);
+        context.progress().note("Copied the damaged or missing object " + object + " again.");
+        try {
+            DamageRecord.remove(repository.objects(), List.of(object));
+        } catch (IOException e) {
+            context.progress()
+                    .note("It counts as damaged until the next 'varve backup verify': " + TaskContext.sentence(e));
+        }
     }
 
     private OpenRepository open() throws IOException {
@@ -175,10 +200,11 @@ public final class BackupCreation {
         return repository;
     }
 
-    private static List<BackupFile> missing(OpenRepository repository, Description description) throws IOException {
+    private static List<BackupFile> missing(OpenRepository repository, Description description, Set<String> damaged)
+            throws IOException {
         Map<BackupFile, Long> stored = repository.files();
         return description.files().stream()
-                .filter(file -> !stored.containsKey(file))
+                .filter(file -> !stored.containsKey(file) || damaged.contains(file.object()))
                 .toList();
     }
 }

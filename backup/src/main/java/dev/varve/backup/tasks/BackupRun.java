@@ -251,15 +251,15 @@ public final class BackupRun {
         Prune.Result result = Prune.delete(open.repository(), keep, context);
         if (!result.isEmpty()) {
             context.progress()
-                    .note(String.format(
-                            Locale.ROOT,
-                            "Pruned: backups %,d, files %,d, pieces %,d, bytes %,d.",
-                            result.backups().size(),
-                            result.files(),
-                            result.pieces(),
-                            result.sizeBytes()));
+                    .note("The prune deleted " + count(result.backups().size(), "backup") + ", "
+                            + count(result.files(), "file") + " and " + count(result.pieces(), "piece")
+                            + " of the log. That freed " + count(result.sizeBytes(), "byte") + ".");
             survey();
         }
+    }
+
+    private static String count(long number, String noun) {
+        return String.format(Locale.ROOT, "%,d %s%s", number, noun, number == 1 ? "" : "s");
     }
 
     /** Reads the catalog. That lists every piece, so it is done only after a backup, a prune or a gap. */

@@ -19,6 +19,7 @@ import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -82,6 +83,12 @@ final class LogArchiver {
     /** A piece whose PUT has failed. It may exist all the same, so the same piece is written again. */
     private @Nullable Piece pending;
 
+    /**
+     * Notes of gaps that wait until the node's incarnation is known. A node of another incarnation also lacks the next
+     * entries, but that is no gap. Guarded by this.
+     */
+    private final List<String> gaps = new ArrayList<>();
+
     private int leader;
     private volatile boolean continued;
 
@@ -139,6 +146,7 @@ final class LogArchiver {
 
     /** Begins a timeline at a backup that is being made, unless there is one. */
     synchronized void begin(Backup backup) {
+        noteGaps();
         spare = backup;
         if (position == null) {
             position = Position.of(backup);
@@ -158,16 +166,17 @@ final class LogArchiver {
         try {
             answer = ask(at.last().index());
         } catch (LogGoneException e) {
-            return end(at, address() + " no longer has the next entries");
+            return end(at, address() + " no longer has the next entries", continued);
         }
         destination.checkIncarnation(at.timeline().incarnation(), answer.incarnation(), address());
         if (answer.incarnation() != at.timeline().incarnation()) {
-            return end(at, address() + " has the accepted incarnation");
+            return end(at, address() + " has the accepted incarnation", true);
         }
         if (!answer.previous().matches(at.last())) {
-            return end(at, address() + " has another history, as after a reset to an old copy of its disk");
+            return end(at, address() + " has another history, as after a reset to an old copy of its disk", true);
         }
         continued = true;
+        noteGaps();
         append(at, answer);
         long bytes = answer.entries().stream()
                 .mapToLong(entry -> RecordHeader.BYTES + entry.payload().limit())
@@ -194,16 +203,24 @@ final class LogArchiver {
         throw new UnavailableException(String.join(" ", reasons), null);
     }
 
-    private synchronized boolean end(Position at, String reason) {
+    /** @param accepted true if the node is known to have an incarnation that the repository takes */
+    private synchronized boolean end(Position at, String reason, boolean accepted) {
         Backup next = spare;
         spare = null;
         boolean usable =
                 next != null && next.time().isAfter(at.until()) && !next.name().equals(at.timeline());
         position = next != null && usable ? Position.of(next) : null;
-        context.progress()
-                .note("The log archive has a gap after " + Times.show(at.until()) + ": " + reason + ". It continues at "
-                        + (usable ? "the newest" : "a new") + " backup.");
+        gaps.add("The log archive has a gap after " + Times.show(at.until()) + ": " + reason + ". It continues at "
+                + (usable ? "the newest" : "a new") + " backup.");
+        if (accepted) {
+            noteGaps();
+        }
         return usable;
+    }
+
+    private synchronized void noteGaps() {
+        gaps.forEach(context.progress()::note);
+        gaps.clear();
     }
 
     private void append(Position start, LogAnswer answer) throws IOException {

@@ -20,8 +20,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
@@ -61,13 +63,17 @@ public final class Prune {
     /** Null if the prune only counts. */
     private final @Nullable RepositoryLock lock;
 
+    /** The objects that a verification has found damaged or missing. */
+    private final Set<String> damaged;
+
     private long pieces;
     private long sizeBytes;
 
-    private Prune(OpenRepository repository, TaskContext context, @Nullable RepositoryLock lock) {
+    private Prune(OpenRepository repository, TaskContext context, @Nullable RepositoryLock lock) throws IOException {
         this.repository = repository;
         this.context = context;
         this.lock = lock;
+        this.damaged = DamageRecord.read(repository.objects());
     }
 
     /** Returns what {@link #delete} would delete. Writes nothing. */
@@ -100,10 +106,19 @@ public final class Prune {
         List<BackupName> names = repository.backupNames();
         Catalog catalog = Catalog.read(repository);
         Map<BackupFile, Long> files = repository.files();
-        List<Backup> kept = kept(catalog, cutoff, files.keySet());
+        Set<BackupFile> whole = new HashSet<>(files.keySet());
+        Set<BackupFile> marked = damaged.stream()
+                .map(BackupFile::parse)
+                .filter(Objects::nonNull)
+                .collect(Collectors.toCollection(HashSet::new));
+        whole.removeAll(marked);
+        List<Backup> kept = kept(catalog, cutoff, whole);
         List<BackupName> backups = needless(names, catalog, kept, cutoff);
         for (Backup backup : kept) {
-            repository.description(backup.name()).files().forEach(files::remove);
+            for (BackupFile file : repository.description(backup.name()).files()) {
+                files.remove(file);
+                marked.remove(file);
+            }
         }
         sizeBytes = files.values().stream().mapToLong(Long::longValue).sum();
         List<OldPieces> timelines = oldPieces(catalog, kept, cutoff);
@@ -117,6 +132,11 @@ public final class Prune {
         delete(files.keySet().stream().map(BackupFile::object).sorted().toList());
         for (OldPieces old : timelines) {
             delete(old);
+        }
+        if (lock != null) { // A missing file that no backup needs any more has left only its mark.
+            DamageRecord.remove(
+                    repository.objects(),
+                    marked.stream().map(BackupFile::object).toList());
         }
         return new Result(backups, files.size(), pieces, sizeBytes, kept);
     }
@@ -133,7 +153,7 @@ public final class Prune {
         return List.copyOf(kept);
     }
 
-    /** Keeps backups from the newest back to one before the cutoff that has all its files. */
+    /** Keeps backups from the newest back to one before the cutoff that has all its files, none of them damaged. */
     private void keepSince(List<Backup> backups, Instant cutoff, Set<BackupFile> stored, Set<Backup> kept)
             throws IOException {
         for (Backup backup : backups.stream()
@@ -239,6 +259,9 @@ public final class Prune {
             List<String> batch = objects.subList(from, Math.min(objects.size(), from + BATCH));
             lock.keep();
             repository.objects().deleteAll(batch);
+            DamageRecord.remove(
+                    repository.objects(),
+                    batch.stream().filter(damaged::contains).toList());
             context.progress().advance(batch.size());
         }
     }

@@ -1,7 +1,6 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.BackupException;
-import dev.varve.backup.format.ObjectOutput;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.Repository;
 import dev.varve.storage.io.OwnedThread;
@@ -112,7 +111,7 @@ final class RepositoryLock implements AutoCloseable {
     private void write() throws IOException {
         Duration before = context.elapsed();
         tried = before;
-        repository.put(name, out -> new ObjectOutput(name, out).finish());
+        repository.put(name, out -> {}); // It has no bytes, so that a prune can lock a full disk.
         // A write that took very long may have replaced a lock that was already void.
         if (written.isZero() || !context.hasPassed(GIVE_UP, written)) {
             written = before;

@@ -82,9 +82,20 @@ public final class Verification {
         this.progress = progress;
     }
 
-    /** Verifies a repository. If it passes, this tries to note the time in the repository. */
+    /** Verifies a repository. Tries to record the damage in it, or the time if it passes. */
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
         Result result = new Verification(repository, progress).verify();
+        // A gap in the log has a pattern for a name. It needs no mark, since every command sees it in a listing.
+        Set<String> damaged = result.damage().stream()
+                .map(DamagedObjectException::object)
+                .filter(object -> !object.contains("*"))
+                .collect(Collectors.toSet());
+        try {
+            DamageRecord.replace(repository.objects(), damaged);
+        } catch (IOException e) {
+            progress.note("Cannot update the record of damage in the repository: " + TaskContext.sentence(e)
+                    + (damaged.isEmpty() ? "" : " Do not prune before the damaged objects are deleted or replaced."));
+        }
         if (result.passed()) {
             try {
                 repository.write(OBJECT, out -> {});

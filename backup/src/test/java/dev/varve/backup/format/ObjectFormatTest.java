@@ -55,6 +55,17 @@ class ObjectFormatTest {
     }
 
     @Test
+    void aMarkerOfAnySizeIsNotReadIntoMemory() {
+        byte[] blanks = new byte[33 << 20];
+        Arrays.fill(blanks, (byte) ' ');
+        InputStream in = new ByteArrayInputStream(blanks);
+        assertThatThrownBy(() -> Marker.read(in))
+                .isInstanceOf(DamagedObjectException.class)
+                .hasMessageContaining("larger than 32 MiB");
+        assertThat(in).isNotEmpty();
+    }
+
+    @Test
     void everyFlippedBitAndEveryTruncationIsFound() throws IOException {
         byte[] stored = encode(contents(ObjectOutput.BLOCK_BYTES, 50));
         for (int bit = 0; bit < 8 * stored.length; bit++) {

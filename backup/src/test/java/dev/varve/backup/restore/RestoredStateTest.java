@@ -23,6 +23,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -182,6 +183,39 @@ class RestoredStateTest {
             assertThat(restored.keys()).containsExactly("plain", "rowless");
             assertThat(restored.result().deletedKeys()).isEqualTo(2);
             assertThat(restored.rows()).noneMatch(row -> row[0] == 4);
+        }
+    }
+
+    @Test
+    void aKeyThatTheTimeOfExpiryHidesComesBackUnderNoRule() throws IOException {
+        byte[] expiryRow = {8};
+        source.start();
+        source.putFor("hidden", ofMinutes(1));
+        source.putFor("week", ofDays(7));
+        source.pass(ofMinutes(10));
+        source.putRow(
+                expiryRow,
+                ByteBuffer.allocate(Long.BYTES)
+                        .putLong(source.store.state().log().clock().micros())
+                        .array());
+        source.archive();
+        source.pass(ofDays(1));
+        for (DeadlinePolicy policy : DeadlinePolicy.values()) {
+            boolean drop = policy == DeadlinePolicy.DROP;
+            try (Restored restored = restore(policy)) {
+                assertThat(restored.keys()).as("%s", policy).isEqualTo(drop ? List.of() : List.of("week"));
+                assertThat(restored.result().deletedKeys()).isEqualTo(drop ? 1 : 0);
+                assertThat(restored.rows())
+                        .contains(expiryRow)
+                        .filteredOn(row -> row[0] == 4)
+                        .hasSize(drop ? 0 : 1);
+                if (!drop) {
+                    assertThat(left(restored, "week"))
+                            .isEqualTo(ofDays(policy == DeadlinePolicy.KEEP ? 6 : 7)
+                                    .minusMinutes(10));
+                }
+            }
+            assertThat(read(policy, "hidden")).isEmpty();
         }
     }
 

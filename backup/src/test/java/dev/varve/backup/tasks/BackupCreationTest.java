@@ -139,7 +139,9 @@ class BackupCreationTest {
         scene.node.network = (hold, file, offset) -> {
             throw new HoldEndedException("The disk is nearly full.");
         };
-        assertThatThrownBy(scene::create).hasMessage("The disk is nearly full.");
+        assertThatThrownBy(scene::create)
+                .hasMessageStartingWith("The disk is nearly full.")
+                .hasMessageContainingAll("http://a may reach several nodes", "Name each node");
     }
 
     @Test

@@ -153,6 +153,20 @@ class BackupRunTest {
     }
 
     @Test
+    void anotherIncarnationWithoutTheNextEntriesIsNotCalledAGap() throws IOException {
+        scene.archive(scene.startRun(), 1, 1);
+        try (Server other = new Server(scene.clock, 5)) {
+            Node node = new Node("http://b", other);
+            node.refusal = new LogGoneException("The entries are gone.");
+            BackupRun run = scene.run(scene.repository, null, node);
+            var _ = run.archive();
+            node.refusal = null;
+            assertThatThrownBy(run::maintain).hasMessageContaining("--accept");
+            assertThat(scene.notes).noneMatch(note -> note.contains("gap"));
+        }
+    }
+
+    @Test
     void anotherIncarnationEndsTheRunUnlessItIsAccepted() throws IOException {
         scene.archive(scene.startRun(), 1, 1);
         Map<String, Long> before = scene.objects();

@@ -162,6 +162,20 @@ class DirectoryFaultTest {
     }
 
     @Test
+    void aPruneWorksOnAFullDisk() throws IOException {
+        create(scene.repository);
+        scene.server.write(30);
+        scene.server.store.compact();
+        create(scene.repository);
+        scene.clock.advance(KEEP.multipliedBy(2));
+        scene.machine.files().setCapacityBytes(0);
+        prune(scene.repository);
+        assertThat(check(scene.machine.files().disk().copy()))
+                .extracting(Period::lastRevision)
+                .containsExactly(60L);
+    }
+
+    @Test
     void aNewDirectoryIsPrivateAndIsNotMadeAgainWhenItsDiskIsGone(@TempDir Path parent) throws IOException {
         Path directory = parent.resolve("a/b");
         Repository repository = new DirectoryRepository(Environment.system(), directory);

@@ -119,6 +119,54 @@ class RepositoryDamageTest {
     }
 
     @Test
+    void afterAFailedVerificationAPruneKeepsTheOlderBackupAndABackupRepairsTheFile() throws IOException {
+        scene.flipBit(newestTable(), 300);
+        assertThat(scene.verify().passed()).isFalse();
+        scene.clock.advance(Duration.ofHours(2));
+        assertThat(prune().kept()).isEqualTo(backups);
+        scene.assertRestoresLatest();
+
+        Backup next = scene.create().backup();
+        scene.assertRestores(backups.getLast());
+        scene.clock.advance(Duration.ofHours(2));
+        assertThat(prune().kept()).containsExactly(next);
+        assertThat(scene.verify().passed()).isTrue();
+    }
+
+    private Prune.Result prune() throws IOException {
+        return Prune.delete(scene.open(), Duration.ofHours(1), scene.context());
+    }
+
+    @Test
+    void theRecordOfDamageIsCorrectedByAVerificationAndByAPrune() throws IOException {
+        String table = newestTable();
+        scene.flipBit(table, 300);
+        scene.flipBit(pieces.getFirst().object(), 300);
+        var _ = scene.verify();
+        assertThat(scene.objects("damaged/")).hasSize(2);
+        scene.flipBit(table, 300);
+        var _ = scene.verify();
+        assertThat(scene.objects("damaged/")).hasSize(1);
+        scene.clock.advance(Duration.ofHours(2));
+        assertThat(prune().kept()).containsExactly(backups.getLast());
+        assertThat(scene.objects("damaged/")).isEmpty();
+    }
+
+    @Test
+    void aVerificationFindsDamageInARepositoryThatItCannotWrite() throws IOException {
+        scene.flipBit(newestTable(), 300);
+        Repository readOnly = scene.repository.watchedBy(call -> {
+            if (call.startsWith("put") || call.startsWith("delete")) {
+                throw new BackupException("The bucket refuses.");
+            }
+        });
+        assertThat(Verification.verify(scene.open(readOnly), scene.context().progress())
+                        .damage())
+                .hasSize(1);
+        assertThat(scene.notes).anyMatch(note -> note.contains("Do not prune"));
+    }
+
+    @Test
     void aBadSectorSpoilsOnlyItsObject() throws IOException {
         Path file = Scene.REPOSITORY.resolve(newestTable());
         scene.machine.files().faults().failFrom(FaultPlan.sector(file, 100), 1, FaultPlan::inputOutputError);

@@ -4,6 +4,7 @@ import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
+import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.source.StoppedStoreSource;
 import dev.varve.backup.tasks.BackupCreation;
@@ -20,6 +21,7 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -80,6 +82,12 @@ final class BackupCreateCommand implements Callable<Integer> {
         Environment environment = Environment.system();
         long began = console.ticker().nanos();
         try (Repository repository = location.repository(console, environment)) {
+            if (data != null
+                    && repository instanceof DirectoryRepository
+                    && real(Path.of(repository.location())).startsWith(real(data))) {
+                throw new Usage(
+                        "The repository is inside the data directory. Name a place outside it, best on another disk.");
+            }
             Destination destination = copying.destination(repository, location.cipher(console, environment));
             try (Sources sources = sources(environment)) {
                 BackupCreation.Result result = create(destination, sources, environment);
@@ -88,6 +96,15 @@ final class BackupCreateCommand implements Callable<Integer> {
             }
         }
         return ExitCode.OK;
+    }
+
+    /** Resolves the links in a path whose last parts may not exist yet. */
+    private static Path real(Path path) throws IOException {
+        Path absolute = path.toAbsolutePath();
+        Path parent = absolute.getParent();
+        return parent == null || Files.exists(absolute)
+                ? absolute.toRealPath()
+                : real(parent).resolve(absolute.getFileName()).normalize();
     }
 
     private Sources sources(Environment environment) throws IOException {

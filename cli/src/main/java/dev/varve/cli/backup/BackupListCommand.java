@@ -1,10 +1,13 @@
 package dev.varve.cli.backup;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.tasks.DamageRecord;
 import dev.varve.backup.tasks.Verification;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
@@ -15,7 +18,9 @@ import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -26,7 +31,7 @@ import picocli.CommandLine.Mixin;
         name = "list",
         description = {
             "Shows the backups, and the periods that can be restored.",
-            "It trusts the names of objects. 'varve backup verify' reads them."
+            "It reads no files, but shows the damage that 'varve backup verify' has recorded."
         })
 final class BackupListCommand implements Callable<Integer> {
 
@@ -47,6 +52,7 @@ final class BackupListCommand implements Callable<Integer> {
         Environment environment = Environment.system();
         try (Repository repository = location.repository(console, environment)) {
             Catalog catalog = Catalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
+            Set<String> damaged = DamageRecord.read(repository);
             if (output.format() == OutputFormat.RAW) {
                 for (Backup backup : catalog.backups()) {
                     console.println(backup.name().toString());
@@ -54,18 +60,35 @@ final class BackupListCommand implements Callable<Integer> {
             } else {
                 long sizeBytes = sizeBytes(catalog);
                 Instant verified = Verification.lastTime(repository);
+                Health health = Health.of(catalog, damaged);
                 if (output.format() == OutputFormat.JSON) {
-                    printJson(catalog, sizeBytes, verified);
+                    printJson(catalog, health, sizeBytes, verified);
                 } else {
                     printTables(
                             catalog,
+                            health,
                             sizeBytes,
                             verified,
                             environment.wallClock().instant());
                 }
             }
             catalog.damage().forEach(damage -> console.say(damage.getMessage() + " Run 'varve backup verify'."));
-            return catalog.damage().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+            if (!damaged.isEmpty()) {
+                console.say("The last verification found damage. Run 'varve backup create', and verify again.");
+            }
+            return catalog.damage().isEmpty() && damaged.isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        }
+    }
+
+    /** The recorded damage, the backups that it spoils, and the periods that remain. */
+    private record Health(Set<String> damaged, List<BackupName> spoiled, List<Period> periods) {
+
+        static Health of(Catalog catalog, Set<String> damaged) throws IOException {
+            List<BackupName> spoiled = DamageRecord.spoiled(catalog.repository(), damaged);
+            Set<String> without = new HashSet<>(damaged);
+            spoiled.forEach(name -> without.add(name.object()));
+            Catalog usable = without.isEmpty() ? catalog : Catalog.read(catalog.repository(), without);
+            return new Health(damaged, spoiled, usable.periods());
         }
     }
 
@@ -79,43 +102,55 @@ final class BackupListCommand implements Callable<Integer> {
                         .sum();
     }
 
-    private void printJson(Catalog catalog, long sizeBytes, @Nullable Instant verified) throws IOException {
+    private void printJson(Catalog catalog, Health health, long sizeBytes, @Nullable Instant verified)
+            throws IOException {
         Reports.printJson(console, json -> {
             json.writeBooleanProperty("encrypted", catalog.repository().isEncrypted());
             json.writeNumberProperty("storedBytes", sizeBytes);
             json.writeStringProperty("verified", verified == null ? null : verified.toString());
             Reports.writeObjects(json, "backups", catalog.backups(), Reports::writeFields);
-            Reports.writeObjects(json, "periods", catalog.periods(), Reports::writeFields);
+            json.writeNumberProperty("damagedObjects", health.damaged().size());
+            Reports.writeNames(json, "spoiledBackups", health.spoiled());
+            Reports.writeObjects(json, "periods", health.periods(), Reports::writeFields);
         });
     }
 
-    private void printTables(Catalog catalog, long sizeBytes, @Nullable Instant verified, Instant now)
+    private void printTables(Catalog catalog, Health health, long sizeBytes, @Nullable Instant verified, Instant now)
             throws IOException {
+        String state = verified == null ? "never verified" : "verified " + Reports.age(verified, now);
+        if (!health.damaged().isEmpty()) {
+            state = Reports.count(health.damaged().size(), "object") + " damaged or missing";
+        }
         console.println(catalog.repository().objects().location() + ": "
                 + Reports.count(catalog.backups().size(), "backup") + ", " + Sizes.show(sizeBytes) + " stored, "
                 + (catalog.repository().isEncrypted() ? "encrypted, " : "")
-                + (verified == null ? "never verified" : "verified " + Reports.age(verified, now)));
+                + state);
         if (catalog.backups().isEmpty()) {
             return;
         }
         List<List<String>> rows = new ArrayList<>();
-        rows.add(List.of("BACKUP", "AGE", "NODE", "SIZE"));
+        rows.add(List.of("BACKUP", "AGE", "NODE", "SIZE", ""));
         for (Backup backup : catalog.backups()) {
             rows.add(List.of(
                     backup.name().toString(),
                     Reports.age(backup.time(), now),
                     Reports.text(backup.node()),
-                    Sizes.show(backup.sizeBytes())));
+                    Sizes.show(backup.sizeBytes()),
+                    health.spoiled().contains(backup.name()) ? "spoiled" : ""));
         }
         console.println("");
         Reports.printTable(console, rows);
         console.println("");
-        Reports.printPeriods(console, catalog.periods());
+        if (health.periods().isEmpty()) {
+            console.println("Nothing can be restored.");
+            return;
+        }
+        Reports.printPeriods(console, health.periods());
         console.println("");
-        for (String line : PeriodChart.draw(catalog.periods())) {
+        for (String line : PeriodChart.draw(health.periods())) {
             console.println(line);
         }
         console.println("The newest write or backup in the repository is from "
-                + Reports.age(catalog.periods().getLast().to(), now) + ".");
+                + Reports.age(health.periods().getLast().to(), now) + ".");
     }
 }

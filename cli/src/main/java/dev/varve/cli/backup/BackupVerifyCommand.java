@@ -24,7 +24,8 @@ import picocli.CommandLine.Mixin;
         description = {
             "Reads every object of a repository, and names the damaged and missing ones.",
             "It also shows the backups and the times that they spoil. The exit code is 1 if there are any,"
-                    + " or if the repository has no backup."
+                    + " or if the repository has no backup.",
+            "It records them in the repository, so that 'create' copies them again and 'prune' keeps older backups."
         })
 final class BackupVerifyCommand implements Callable<Integer> {
 
@@ -105,6 +106,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
         }
         console.println("");
         console.println(read + " " + Reports.count(result.damage().size(), "object") + " cannot be used.");
-        console.println("Delete the damaged objects, and run 'varve backup create'. It copies missing files again.");
+        console.println(
+                "Run 'varve backup create'. It copies these files again if the store still has them. Then verify again.");
     }
 }

@@ -15,6 +15,9 @@ public final class Interruptible implements AutoCloseable {
 
     private final Thread hook;
     private final CountDownLatch closed = new CountDownLatch(1);
+    private final Thread worker = Thread.currentThread();
+    private final Console console;
+    private volatile String message;
 
     /** @param message says what an interrupted command has left, and how to continue */
     public Interruptible(Console console, String message) {
@@ -22,15 +25,10 @@ public final class Interruptible implements AutoCloseable {
     }
 
     private Interruptible(Console console, String message, boolean succeeds) {
-        Thread worker = Thread.currentThread();
+        this.console = console;
+        this.message = message;
         hook = Thread.ofPlatform().name("varve-stop").unstarted(() -> {
-            worker.interrupt();
-            try {
-                var _ = closed.await(CLEANUP_SECONDS, TimeUnit.SECONDS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
-            console.say(message);
+            stop();
             if (succeeds) {
                 Runtime.getRuntime().halt(ExitCode.OK);
             }
@@ -41,6 +39,22 @@ public final class Interruptible implements AutoCloseable {
     /** For a command that runs until it is stopped. A stop is no failure, so the exit code is 0. */
     static Interruptible service(Console console) {
         return new Interruptible(console, "Stopped.", true);
+    }
+
+    /** Replaces the message, also if the signal has already arrived. */
+    void setMessage(String message) {
+        this.message = message;
+    }
+
+    /** Does what a signal asks for. */
+    void stop() {
+        worker.interrupt();
+        try {
+            var _ = closed.await(CLEANUP_SECONDS, TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        console.say(message);
     }
 
     @Override

@@ -73,7 +73,8 @@ final class KeyReturnReport implements KeyReturn.Listener {
         return counts.getOrDefault(outcome, 0L);
     }
 
-    private long writes() {
+    /** The number of keys that were or would be written. */
+    long writes() {
         return count(Outcome.MISSING) + (rules.overwrite() ? count(Outcome.DIFFERENT) : 0);
     }
 

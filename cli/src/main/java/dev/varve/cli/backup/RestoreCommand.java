@@ -183,23 +183,27 @@ public final class RestoreCommand implements Callable<Integer> {
         }
         try (Repository objects = repository.repository(console, environment)) {
             OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
-            RestoreResult result;
-            try (var _ = new Interruptible(console, "The restore is not finished. Repeat the command to continue it.");
-                    TaskProgress progress = new TaskProgress(console)) {
-                result = Restore.run(open, environment, directory.toAbsolutePath(), options, progress);
+            // A late signal no longer stops the restore. The process then lives until the summary is printed.
+            try (Interruptible signals =
+                    new Interruptible(console, "The restore is not finished. Repeat the command to continue it.")) {
+                RestoreResult result;
+                try (TaskProgress progress = new TaskProgress(console)) {
+                    result = Restore.run(open, environment, directory.toAbsolutePath(), options, progress);
+                }
+                signals.setMessage("The store is restored, and can be started. Give 'varve backup' the option --accept "
+                        + BackupName.incarnationText(result.incarnation()) + ".");
+                LaterUsers later = dropUsers ? new LaterUsers(List.of(), true) : laterUsers(open, result);
+                var _ = Thread.interrupted(); // An interrupt could close standard output.
+                report.restored(result, options, later, environment.wallClock().instant());
+                console.out().flush();
             }
-            LaterUsers later = dropUsers ? new LaterUsers(List.of(), true) : laterUsers(open, result);
-            report.restored(result, options, later, environment.wallClock().instant());
         }
         return ExitCode.OK;
     }
 
     /** The store is finished by now, so a failure here is only a warning. */
     private LaterUsers laterUsers(OpenRepository open, RestoreResult result) {
-        String finished = "The store is restored, and can be started. Its incarnation is "
-                + BackupName.incarnationText(result.incarnation()) + ".";
-        try (var _ = new Interruptible(console, finished);
-                TaskProgress progress = new TaskProgress(console)) {
+        try (TaskProgress progress = new TaskProgress(console)) {
             return LaterUsers.find(open, result.moment(), progress);
         } catch (IOException e) {
             console.say("Warning: later changes of users are unknown. " + ErrorMessage.of(e));
@@ -229,6 +233,11 @@ public final class RestoreCommand implements Callable<Integer> {
                     new KeyReturn(client, rules, restored, report, progress).run();
                 }
                 report.finish(restored.moment(), environment.wallClock().instant());
+                if (report.writes() == 0 && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
+                    console.out().flush();
+                    console.say("The latest state may already lack the lost keys. Find the delete with 'varve backup"
+                            + " log', and give --to before:REVISION.");
+                }
                 return report.count(KeyReturn.Outcome.REFUSED) == 0 ? ExitCode.OK : ExitCode.FAILED;
             }
         }

@@ -102,13 +102,15 @@ final class RestoreReport {
 
     private static List<String> users(int users, LaterUsers later) {
         List<String> lines = new ArrayList<>();
-        String then = users == 0 ? "none, as then" : users == 1 ? "1, as it was then" : users + ", as they were then";
+        String then = users == 0
+                ? "the store had no users"
+                : users == 1 ? "1, as it was then" : users + ", as they were then";
         lines.add(then
                 + (later.names().isEmpty()
                         ? ""
                         : ". Changed since, check again: " + Reports.text(String.join(", ", later.names()))));
         if (!later.complete()) {
-            lines.add("the archive lacks some later writes, so check all users");
+            lines.add("not all later writes could be read, so check all users");
         }
         if (users > 0) {
             lines.add("secrets that were removed since then work again");

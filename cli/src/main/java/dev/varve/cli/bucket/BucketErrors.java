@@ -1,9 +1,11 @@
 package dev.varve.cli.bucket;
 
 import dev.varve.backup.format.BackupException;
+import dev.varve.cli.Printable;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.util.Objects;
@@ -58,8 +60,9 @@ record BucketErrors(BucketAddress address, String store) {
 
     private IOException ofAnswer(String begin, String name, AwsServiceException answer) {
         AwsErrorDetails details = answer.awsErrorDetails();
-        String code = Objects.requireNonNullElse(details.errorCode(), "");
-        String text = Objects.requireNonNullElse(details.errorMessage(), "").replaceFirst("\\.$", "");
+        String code = printable(Objects.requireNonNullElse(details.errorCode(), ""));
+        String text = printable(Objects.requireNonNullElse(details.errorMessage(), ""))
+                .replaceFirst("\\.$", "");
         int status = answer.statusCode();
         if (code.equals("NoSuchKey")) {
             return new NoSuchFileException(address + "/" + name);
@@ -74,6 +77,7 @@ record BucketErrors(BucketAddress address, String store) {
         }
         String region = details.sdkHttpResponse()
                 .firstMatchingHeader("x-amz-bucket-region")
+                .map(BucketErrors::printable)
                 .orElse("the region of the bucket");
         String remedy = switch (code) {
             case "NoSuchBucket" -> "Create the bucket " + address.bucket() + ", or correct its name.";
@@ -102,6 +106,12 @@ record BucketErrors(BucketAddress address, String store) {
         if (cause instanceof UnknownHostException) {
             return "unknown host " + cause.getMessage();
         }
-        return Objects.requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
+        return printable(
+                Objects.requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName()));
+    }
+
+    /** Escapes the control characters in a text that the store may have chosen. */
+    private static String printable(String text) {
+        return Printable.of(text.getBytes(StandardCharsets.UTF_8));
     }
 }

@@ -96,6 +96,10 @@ class BackupCommandsTest {
         }
         assertThat(backup("verify")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).contains(" is damaged: ", "spoiled   the backup " + name, "Nothing can be restored.");
+        assertThat(backup("list")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains("1 object damaged or missing", "spoiled", "Nothing can be restored.");
+        assertThat(backup("list", "-o", "json")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains("\"spoiledBackups\":[\"" + name, "\"periods\":[]");
     }
 
     @Test
@@ -165,6 +169,9 @@ class BackupCommandsTest {
         assertFails(ExitCode.FAILED, "A server is using the store", "create", "--data", data);
         server.close();
         assertThat(output("create", "--data", data)).contains("(" + data + ")");
+        repository = Path.of(data, "backups").toString();
+        assertFails(ExitCode.USAGE, "inside the data directory", "create", "--data", data);
+        assertThat(Path.of(repository)).doesNotExist();
     }
 
     @Test

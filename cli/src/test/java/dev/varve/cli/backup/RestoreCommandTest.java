@@ -253,6 +253,14 @@ class RestoreCommandTest {
     }
 
     @Test
+    void aLatestStateWithoutLostKeysLeadsToAnEarlierMoment() {
+        try (Server server = start()) {
+            var _ = restored("--prefix", "gone/", "--into", server.url());
+            assertThat(shell.err()).contains("'varve backup log'", "--to before:");
+        }
+    }
+
+    @Test
     void thePreviewCountsAndListsButWritesNothing() {
         try (Server server = start()) {
             writeOtherKeys(server);

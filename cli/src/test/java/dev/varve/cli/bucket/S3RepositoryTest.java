@@ -228,6 +228,13 @@ class S3RepositoryTest {
     }
 
     @Test
+    void theWordsOfARefusalAreShownWithoutControlCharacters() {
+        bucket.faults.add(
+                FakeBucket.page(400, "<Error><Code>No&#x9b;2J</Code><Message>a&#10;b&#x202e;</Message></Error>"));
+        assertThatThrownBy(() -> get("a")).hasMessageContaining("400 No\\x9b2J (a\\nb\\u{202e})");
+    }
+
+    @Test
     void manyObjectsAreDeletedAlsoIfSomeAreMissing() throws IOException {
         List<String> names = IntStream.range(0, 20).mapToObj(i -> "log/" + i).toList();
         names.forEach(name -> bucket.objects.put("kv/" + name, new byte[1]));

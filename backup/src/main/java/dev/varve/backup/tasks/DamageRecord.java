@@ -1,0 +1,73 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The objects that a verification has found damaged or missing. Each has a mark: an empty object whose name says which
+ * one it is. So commands that run at the same time cannot overwrite each other's changes of other marks.
+ */
+public final class DamageRecord {
+
+    private DamageRecord() {}
+
+    /** Returns the names of the marked objects. */
+    public static Set<String> read(Repository repository) throws IOException {
+        Set<String> objects = new TreeSet<>();
+        for (Repository.Listed mark : repository.list(Repository.DAMAGED)) {
+            if (mark.simpleName().matches("(files|backups|log)_[\\w.-]+")) {
+                objects.add(mark.simpleName().replace('_', '/'));
+            }
+        }
+        return objects;
+    }
+
+    /** Returns the backups that need one of these objects, oldest first. */
+    public static List<BackupName> spoiled(OpenRepository repository, Set<String> objects) throws IOException {
+        List<BackupName> spoiled = new ArrayList<>();
+        for (BackupName name : objects.isEmpty() ? List.<BackupName>of() : repository.backupNames()) {
+            try {
+                if (objects.contains(name.object())
+                        || repository.description(name).files().stream()
+                                .anyMatch(file -> objects.contains(file.object()))) {
+                    spoiled.add(name);
+                }
+            } catch (DamagedObjectException e) {
+                if (!e.isMissing()) { // Otherwise a prune has just deleted it.
+                    spoiled.add(name);
+                }
+            }
+        }
+        return spoiled;
+    }
+
+    /** Marks exactly these objects. */
+    static void replace(Repository repository, Set<String> objects) throws IOException {
+        Set<String> old = read(repository);
+        for (String object : objects) {
+            if (!old.remove(object)) {
+                repository.put(mark(object), out -> {});
+            }
+        }
+        remove(repository, old);
+    }
+
+    /** Deletes the marks of these objects. */
+    static void remove(Repository repository, Collection<String> objects) throws IOException {
+        if (!objects.isEmpty()) {
+            repository.deleteAll(objects.stream().map(DamageRecord::mark).toList());
+        }
+    }
+
+    private static String mark(String object) {
+        return Repository.DAMAGED + "/" + object.replace('/', '_');
+    }
+}

@@ -1,0 +1,43 @@
+package dev.varve.cli.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.cli.Console;
+import dev.varve.storage.io.Ticker;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class InterruptibleTest {
+
+    @Test
+    void aCommandThatFinishesAfterTheSignalIsNotCalledUnfinished() throws InterruptedException {
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                OutputStream.nullOutputStream(),
+                new PrintStream(err, true, UTF_8),
+                false,
+                Map.of(),
+                Ticker.system(),
+                false,
+                null);
+        Thread signal;
+        try (Interruptible signals = new Interruptible(console, "Not finished.")) {
+            signal = Thread.ofPlatform().start(signals::stop);
+            assertThatThrownBy(() -> assertThat(new CountDownLatch(1).await(5, TimeUnit.MINUTES))
+                            .isTrue())
+                    .isInstanceOf(InterruptedException.class);
+            signals.setMessage("Restored.");
+        }
+        signal.join();
+        assertThat(err.toString(UTF_8)).isEqualTo("Restored.\n");
+    }
+}
