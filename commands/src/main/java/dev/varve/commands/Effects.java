@@ -40,4 +40,9 @@ record Effects(
     Outcome outcome(long revision) {
         return refusal != null ? refusal : new Outcome.Committed(revision, results);
     }
+
+    /** Returns these effects without their encoded copy, which a write that was refused would still hold. */
+    Effects ended() {
+        return new Effects(changes, note, proposer, () -> {}, results, refusal, earliestMicros, expired);
+    }
 }

@@ -112,6 +112,11 @@ final class ValueMemory {
         }
     }
 
+    /** Counts copies that the log holds after their command may have been answered. Negative when it frees them. */
+    synchronized void count(long bytes) {
+        usedBytes += bytes;
+    }
+
     long capacityBytes() {
         return capacityBytes;
     }

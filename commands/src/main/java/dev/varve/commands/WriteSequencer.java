@@ -252,6 +252,19 @@ public final class WriteSequencer {
         return expiry;
     }
 
+    /**
+     * Counts a copy of large writes that is on its way to another node, against the memory for values. So further large
+     * writes wait for a slow follower, and its backlog cannot fill the heap.
+     *
+     * @param bytes negative when the copy is freed. Only then may the call take the lock and answer commands
+     */
+    public void countCopy(long bytes) {
+        memory.count(bytes);
+        if (bytes < 0) {
+            act(settleWithLock());
+        }
+    }
+
     /** Returns the current load. Answered commands are not counted. */
     public SequencerStats stats() {
         SequencerStats stats;
@@ -290,14 +303,7 @@ public final class WriteSequencer {
         }
         completions.add(write);
         if (write.failure != null) {
-            List<Runnable> actions;
-            lock.lock();
-            try {
-                settle();
-                actions = outbox.take();
-            } finally {
-                lock.unlock();
-            }
+            List<Runnable> actions = settleWithLock();
             Outbox.tell(write, write.outcome());
             act(actions);
         } else {
@@ -475,6 +481,7 @@ public final class WriteSequencer {
         admission.leave(write);
         write.released = true;
         if (write.failure != null) {
+            write.decided(write.effects().ended());
             upsets += write.inOverlay ? 1 : 0;
             passedMicros = write == timeWrite ? 0 : passedMicros;
             if (write.takesRoom()) {
@@ -583,6 +590,17 @@ public final class WriteSequencer {
     }
 
     // ---- Without the lock.
+
+    /** Waits for the lock and settles. Returns the deferred actions. */
+    private List<Runnable> settleWithLock() {
+        lock.lock();
+        try {
+            settle();
+            return outbox.take();
+        } finally {
+            lock.unlock();
+        }
+    }
 
     /** Runs the deferred actions, then processes writes that ended while the lock was held. */
     private void act(List<Runnable> actions) {

@@ -112,6 +112,7 @@ public final class ReplicatedStore {
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
+        transport.onLargeMessage(sequencer::countCopy);
         transport.handle(MessageIds.TIME, time::asked);
         transport.handle(
                 MessageIds.FORWARD, new ForwardedCommands(decisions, store::revision, transport::schedule)::asked);

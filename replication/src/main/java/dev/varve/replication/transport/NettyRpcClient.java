@@ -23,6 +23,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +35,9 @@ import org.slf4j.LoggerFactory;
 public final class NettyRpcClient implements RpcClient {
 
     private static final Logger logger = LoggerFactory.getLogger(NettyRpcClient.class);
+
+    /** A few messages of this size would fill the heap. */
+    private static final long LARGE_BYTES = Runtime.getRuntime().maxMemory() / 32;
 
     private final CopyOnWriteArrayList<ReplicatorGroup> listeners = new CopyOnWriteArrayList<>();
 
@@ -183,11 +187,40 @@ public final class NettyRpcClient implements RpcClient {
                 MessageNumbers.of(message),
                 message);
         endpoints.put(endpoint.getIp(), endpoint);
-        network.send(
-                endpoint.getIp(),
-                frame,
-                timeoutMillis,
-                isHeartbeat(message) ? new InOrder(callback, network.heartbeatWorker()) : callback);
+        if (frame.readableBytes() < LARGE_BYTES) {
+            network.send(
+                    endpoint.getIp(),
+                    frame,
+                    timeoutMillis,
+                    isHeartbeat(message) ? new InOrder(callback, network.heartbeatWorker()) : callback);
+            return;
+        }
+        LongConsumer counter = network.largeMessages();
+        int bytes = frame.readableBytes();
+        counter.accept(bytes);
+        try {
+            network.send(endpoint.getIp(), frame, timeoutMillis, new Counted(callback, counter, bytes));
+        } catch (RemotingException | RuntimeException e) {
+            network.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
+            throw e;
+        }
+    }
+
+    /** The callback of a large message; see {@link RaftTransport#onLargeMessage}. */
+    private record Counted(InvokeCallback callback, LongConsumer counter, int bytes) implements InvokeCallback {
+        @Override
+        public void complete(@Nullable Object result, @Nullable Throwable error) {
+            try {
+                callback.complete(result, error);
+            } finally {
+                counter.accept(-bytes);
+            }
+        }
+
+        @Override
+        public @Nullable Executor executor() {
+            return callback.executor();
+        }
     }
 
     /** Requests with entries have data. Probes have it too, but it is empty. */

@@ -25,6 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,6 +60,7 @@ public final class RaftTransport implements AutoCloseable {
     private final Map<String, PeerLink> links = new ConcurrentHashMap<>();
     private final List<Consumer<String>> connectListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<String>> disconnectListeners = new CopyOnWriteArrayList<>();
+    private volatile LongConsumer largeMessages = bytes -> {};
     private final Map<Integer, CallHandler> handlers = new ConcurrentHashMap<>();
     private final AtomicLong nextCall = new AtomicLong(1);
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -260,6 +262,19 @@ public final class RaftTransport implements AutoCloseable {
 
     void onConnect(Consumer<String> listener) {
         connectListeners.add(listener);
+    }
+
+    /**
+     * Sets who counts the messages of Raft that are large for this heap. JRaft keeps each until it is answered.
+     *
+     * @param counter receives the size when one is sent, and the negative size when its call has ended
+     */
+    public void onLargeMessage(LongConsumer counter) {
+        largeMessages = counter;
+    }
+
+    LongConsumer largeMessages() {
+        return largeMessages;
     }
 
     /** Adds a listener that is called on the event loop when a connection that a peer made to this node ends. */

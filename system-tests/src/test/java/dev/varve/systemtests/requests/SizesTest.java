@@ -275,7 +275,7 @@ class SizesTest {
     @Test
     void pipelinesOfLargeWritesThroughAllNodesAtOnce() throws Exception {
         Row set = new Row(Need.WRITE, "set $key $value", null);
-        for (int bytes : List.of(256 << 10, 1 << 20, 4 << 20)) {
+        for (int bytes : List.of(256 << 10, 1 << 20, FULL ? 8_000_000 : 4 << 20)) {
             List<byte[]> command = set.bytes(SHORT.withBytes("v".repeat(bytes)), null);
             int commands = ((FULL ? 96 : 24) << 20) / bytes;
             List<Callable<Answer>> clients = ClusterProcesses.NAMES.stream()
