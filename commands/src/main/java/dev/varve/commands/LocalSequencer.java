@@ -1,6 +1,5 @@
 package dev.varve.commands;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
@@ -42,7 +41,7 @@ public final class LocalSequencer implements AutoCloseable {
     private final int maxLevel;
     private final List<Consumer<@Nullable StoreException>> timeWaiters = new ArrayList<>();
 
-    @GuardedBy("timeWaiters")
+    /** Guarded by {@link #timeWaiters}. */
     private boolean passesTime;
 
     private final WriteSequencer sequencer;
