@@ -115,7 +115,7 @@ public final class Prune {
         List<Backup> kept = kept(catalog, cutoff, whole);
         List<BackupName> backups = needless(names, catalog, kept, cutoff);
         for (Backup backup : kept) {
-            for (BackupFile file : repository.description(backup.name()).files()) {
+            for (BackupFile file : filesOf(backup)) {
                 files.remove(file);
                 marked.remove(file);
             }
@@ -141,6 +141,18 @@ public final class Prune {
         return new Result(backups, files.size(), pieces, sizeBytes, kept);
     }
 
+    /** Reads the files of a backup again. Prunes do not exclude each other, so another one may have deleted it. */
+    private List<BackupFile> filesOf(Backup backup) throws IOException {
+        try {
+            return repository.description(backup.name()).files();
+        } catch (DamagedObjectException e) {
+            if (repository.backupNames().contains(backup.name())) {
+                throw e;
+            }
+            throw new BackupException("Another prune is deleting backups, so this one has deleted nothing.", e);
+        }
+    }
+
     /** Keeps the backups after the cutoff, and those from which the moments since the cutoff are restored. */
     private List<Backup> kept(Catalog catalog, Instant cutoff, Set<BackupFile> stored) throws IOException {
         Set<Backup> kept = new TreeSet<>(Comparator.comparing(Backup::name));
@@ -160,8 +172,7 @@ public final class Prune {
                 .sorted(Comparator.comparing(Backup::name).reversed())
                 .toList()) {
             kept.add(backup);
-            if (!backup.time().isAfter(cutoff)
-                    && stored.containsAll(repository.description(backup.name()).files())) {
+            if (!backup.time().isAfter(cutoff) && stored.containsAll(filesOf(backup))) {
                 return;
             }
         }

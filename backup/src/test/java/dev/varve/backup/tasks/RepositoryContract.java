@@ -411,7 +411,7 @@ public abstract class RepositoryContract {
             commands.add(random.nextBoolean() ? watcher -> create(scene, watcher) : watcher -> prune(scene, watcher));
             assertThat(commands.run(random, scene.clock))
                     .allSatisfy(failure -> assertThat(failure)
-                            .hasMessageFindingMatch("A backup is running|could not rewrite its lock"));
+                            .hasMessageFindingMatch("A backup is running|Another prune|could not rewrite its lock"));
 
             OpenRepository repository = scene.open();
             Set<BackupFile> stored = repository.files().keySet();

@@ -120,14 +120,20 @@ class RepositoryDamageTest {
 
     @Test
     void afterAFailedVerificationAPruneKeepsTheOlderBackupAndABackupRepairsTheFile() throws IOException {
-        scene.flipBit(newestTable(), 300);
+        String table = newestTable();
+        scene.flipBit(table, 300);
         assertThat(scene.verify().passed()).isFalse();
         scene.clock.advance(Duration.ofHours(2));
         assertThat(prune().kept()).isEqualTo(backups);
         scene.assertRestoresLatest();
 
         Backup next = scene.create().backup();
-        scene.assertRestores(backups.getLast());
+        scene.assertRestores(next);
+        // The server may have merged the table away meanwhile. Then no backup can copy it again.
+        if (scene.open().description(next.name()).files().stream()
+                .anyMatch(file -> file.object().equals(table))) {
+            scene.assertRestores(backups.getLast());
+        }
         scene.clock.advance(Duration.ofHours(2));
         assertThat(prune().kept()).containsExactly(next);
         assertThat(scene.verify().passed()).isTrue();
