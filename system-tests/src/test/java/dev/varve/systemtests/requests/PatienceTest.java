@@ -7,6 +7,8 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.SimulatedTime;
 import dev.varve.server.Timeouts;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.Change;
+import dev.varve.storage.Changes;
 import dev.varve.systemtests.Program;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.IOException;
@@ -217,7 +219,11 @@ class PatienceTest {
                     .as("%s", client.row)
                     .matches(client.row.line().startsWith("HEAD") ? "(?s)(\\{.*)?" : "");
         }
-        assertThat(server.store().revision()).isEqualTo(revision);
+        try (Changes since = server.store().changes(revision)) { // Expiry writes in the background.
+            while (since.next()) {
+                assertThat(since.changes()).allMatch(Change.Expire.class::isInstance);
+            }
+        }
         assertThat(metric("varve_request_memory_bytes")).isZero();
     }
 
