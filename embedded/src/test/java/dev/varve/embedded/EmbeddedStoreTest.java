@@ -24,7 +24,6 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -308,9 +307,7 @@ class EmbeddedStoreTest {
     void aStoreThatCannotWriteGoesByItsClock() {
         try (EmbeddedStore store = open()) {
             store.put(KEY, KEY, Duration.ofHours(1));
-            machine.files()
-                    .faults()
-                    .failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC), ".log"), 1, FaultPlan::inputOutputError);
+            machine.files().faults().failOnce(FaultPlan.ofRecords(CallKind.SYNC), 1, FaultPlan::inputOutputError);
             assertThat(kindOf(() -> store.put(OTHER, OTHER))).isEqualTo(StoreException.Kind.OUTCOME_UNKNOWN);
             try (Snapshot before = store.snapshot()) {
                 machine.clock().advance(Duration.ofHours(1));

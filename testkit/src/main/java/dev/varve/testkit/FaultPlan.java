@@ -77,6 +77,11 @@ public final class FaultPlan {
         return call -> kinds.contains(call.kind()) && call.path().toString().endsWith(suffix);
     }
 
+    /** Matches writes or syncs of the log, but not those that make a spare segment: they may come at any time. */
+    public static Predicate<IoCall> ofRecords(CallKind kind) {
+        return kinds(Set.of(kind), ".log").and(call -> !call.thread().equals("varve-allocator"));
+    }
+
     /**
      * Matches reads that include the sector at the given position. Use it for a sector that the device can no longer
      * read.

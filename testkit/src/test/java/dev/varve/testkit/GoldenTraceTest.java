@@ -145,9 +145,7 @@ class GoldenTraceTest {
     void openingAfterAWriteWasTorn() throws Exception {
         try (Store store = open()) {
             store.put(key(1), new byte[100]);
-            machine.files()
-                    .faults()
-                    .tearOnce(FaultPlan.kinds(Set.of(CallKind.WRITE), ".log"), 1, 0.5, FaultPlan::inputOutputError);
+            machine.files().faults().tearOnce(FaultPlan.ofRecords(CallKind.WRITE), 1, 0.5, FaultPlan::inputOutputError);
             byte[] text = "torn".repeat(250).getBytes(StandardCharsets.US_ASCII);
             trace.note("put, torn");
             assertThatThrownBy(() -> store.put(key(2), text)).isInstanceOf(StoreException.class);

@@ -276,9 +276,7 @@ class RefusalTest {
             for (int i = 0; i < acknowledged; i++) {
                 store.put(key(i), value(i));
             }
-            machine.files()
-                    .faults()
-                    .failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC), ".log"), 1, FaultPlan::inputOutputError);
+            machine.files().faults().failOnce(FaultPlan.ofRecords(CallKind.SYNC), 1, FaultPlan::inputOutputError);
             StoreException first =
                     catchThrowableOfType(StoreException.class, () -> store.put(key(acknowledged), value(acknowledged)));
             assertThat(first.kind()).isEqualTo(Kind.OUTCOME_UNKNOWN);
@@ -306,9 +304,7 @@ class RefusalTest {
     void whatIsAcknowledgedAfterReopeningSurvivesAlthoughAnEarlierSyncHadFailed() {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
             store.put(key(0), value(0));
-            machine.files()
-                    .faults()
-                    .failOnce(FaultPlan.kinds(Set.of(CallKind.SYNC), ".log"), 1, FaultPlan::inputOutputError);
+            machine.files().faults().failOnce(FaultPlan.ofRecords(CallKind.SYNC), 1, FaultPlan::inputOutputError);
             assertThatThrownBy(() -> store.put(key(1), value(1))).isInstanceOf(StoreException.class);
         }
         int found;
@@ -426,9 +422,7 @@ class RefusalTest {
     @Test
     void asynchronousWritesAreToldOfAFailedLog() {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
-            machine.files()
-                    .faults()
-                    .failFrom(FaultPlan.kinds(Set.of(CallKind.WRITE), ".log"), 1, FaultPlan::inputOutputError);
+            machine.files().faults().failFrom(FaultPlan.ofRecords(CallKind.WRITE), 1, FaultPlan::inputOutputError);
             for (int i = 0; i < 10; i++) {
                 var future = store.writeAsync(new WriteBatch().put(key(i), value(i)), Durability.MAJORITY);
                 assertThatThrownBy(future::join)

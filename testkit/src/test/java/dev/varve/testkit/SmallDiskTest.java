@@ -96,8 +96,8 @@ class SmallDiskTest {
             store.put(key(0), new byte[10]);
             machine.files()
                     .faults()
-                    .tearOnce(FaultPlan.kinds(Set.of(CallKind.WRITE), ".log"), 1, 0.5, FaultPlan::diskFull)
-                    .failFrom(FaultPlan.kinds(Set.of(CallKind.WRITE), ".log"), 2, FaultPlan::diskFull);
+                    .tearOnce(FaultPlan.ofRecords(CallKind.WRITE), 1, 0.5, FaultPlan::diskFull)
+                    .failFrom(FaultPlan.ofRecords(CallKind.WRITE), 2, FaultPlan::diskFull);
             CompletableFuture<Long> first = CompletableFuture.supplyAsync(() -> store.put(key(1), new byte[1_000]));
             await(() -> store.health().state() == Health.State.DISK_FULL);
             CompletableFuture<Long> delete = CompletableFuture.supplyAsync(() -> store.delete(key(0)));
@@ -122,7 +122,7 @@ class SmallDiskTest {
     @Test
     void aStoreClosesThoughAWriteWaitsForSpace() {
         Store store = open();
-        machine.files().faults().failFrom(FaultPlan.kinds(Set.of(CallKind.WRITE), ".log"), 1, FaultPlan::diskFull);
+        machine.files().faults().failFrom(FaultPlan.ofRecords(CallKind.WRITE), 1, FaultPlan::diskFull);
         CompletableFuture<Long> write = CompletableFuture.supplyAsync(() -> store.put(key(1), new byte[10]));
         await(() -> store.health().state() == Health.State.DISK_FULL);
         store.close();
