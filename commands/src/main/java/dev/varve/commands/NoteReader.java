@@ -26,7 +26,7 @@ final class NoteReader {
     /**
      * Looks up a row.
      *
-     * @param revision a registered revision, or the largest number for now
+     * @param revision a registered revision, or the largest number for the current state
      * @param resident true to answer {@link Lookup#COLD} instead of waiting for the disk
      */
     Lookup lookup(byte[] key, long revision, boolean resident) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Run {
 
-    /** What a result takes in a message besides its value. */
+    /** The bytes that a result needs in a message, besides its value. */
     private static final int RESULT_BYTES = 14;
 
     /** Lets the largest value be the result of one of several operations. */

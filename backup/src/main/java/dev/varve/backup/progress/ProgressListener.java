@@ -1,6 +1,6 @@
 package dev.varve.backup.progress;
 
-/** Is told how far long work has come. Implementations are thread-safe. */
+/** Receives the progress of long work. Implementations are thread-safe. */
 public interface ProgressListener {
 
     /** Ignores all progress. */

@@ -48,7 +48,7 @@ record RestorePlan(
     /**
      * Finds a moment.
      *
-     * @param progress is told if the result may differ from what the operator expects
+     * @param progress gets a warning if the result may differ from what the operator expects
      * @throws BackupException if the repository cannot restore it
      */
     static RestorePlan find(OpenRepository repository, Moment moment, ProgressListener progress) throws IOException {

@@ -38,7 +38,7 @@ public final class BackupCreation {
      */
     public record Result(OpenRepository repository, Backup backup, int copiedFiles, long copiedBytes) {}
 
-    /** Is told of each checkpoint that is about to be copied, once the repository exists. */
+    /** Receives each checkpoint that is about to be copied, once the repository exists. */
     @FunctionalInterface
     interface HoldListener {
         void held(Backup backup) throws IOException;

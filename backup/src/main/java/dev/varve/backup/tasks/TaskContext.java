@@ -14,7 +14,7 @@ import java.util.HexFormat;
  *
  * @param environment clocks, randomness, and the file system for temporary files
  * @param pause waits before a retry
- * @param progress is told about progress and events
+ * @param progress receives progress and events
  */
 public record TaskContext(Environment environment, Pause pause, ProgressListener progress) {
 

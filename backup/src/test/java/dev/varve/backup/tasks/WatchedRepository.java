@@ -17,7 +17,7 @@ final class WatchedRepository implements Repository {
 
     @FunctionalInterface
     interface Watcher {
-        /** Is told of a call, such as {@code put files/NAME}. */
+        /** Receives a call, such as {@code put files/NAME}. */
         void before(String call) throws IOException;
     }
 

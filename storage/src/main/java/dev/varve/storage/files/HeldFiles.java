@@ -228,7 +228,7 @@ public final class HeldFiles implements Closeable {
     /**
      * Removes the links. This frees the space of files that the store has deleted meanwhile.
      *
-     * @param reason what later readers are told
+     * @param reason the message that later readers get
      */
     public synchronized void end(String reason) throws IOException {
         if (ended == null) {
