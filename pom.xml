@@ -20,6 +20,8 @@
     <module>storage</module>
     <module>protocol</module>
     <module>commands</module>
+    <module>lua</module>
+    <module>redis</module>
     <module>embedded</module>
     <module>backup</module>
     <module>replication</module>
@@ -97,6 +99,16 @@
       <dependency>
         <groupId>dev.varve</groupId>
         <artifactId>varve-commands</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-lua</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-redis</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

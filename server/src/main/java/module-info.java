@@ -2,6 +2,7 @@
 module dev.varve.server {
     requires dev.varve.commands;
     requires dev.varve.protocol;
+    requires dev.varve.redis;
     requires dev.varve.replication;
     requires dev.varve.service;
     requires transitive dev.varve.storage;

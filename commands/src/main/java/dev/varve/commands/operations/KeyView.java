@@ -42,6 +42,35 @@ public interface KeyView {
     /** Deletes a key, whether it exists or not. */
     void delete(byte[] key);
 
+    /** Returns the type of a key, or null if it does not exist. */
+    default @Nullable KeyType type(byte[] key) {
+        return find(key) == null ? null : KeyType.STRING;
+    }
+
+    /** Returns the rows of a key, or null if it does not exist or holds a string. */
+    default @Nullable Rows rows(byte[] key) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Replaces a key, whatever it holds, by an empty collection without a deadline. */
+    default Rows create(byte[] key, KeyType type) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Adds a message for the subscribers of a channel to the write. */
+    default void publish(byte[] channel, byte[] message, boolean sharded) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Counts work that the view does not see. A step takes about as long as a read from memory. */
+    default void spend(int steps) {}
+
+    /**
+     * Counts memory that the operation is about to keep, such as a reply or the members of a union. What is only
+     * visited or read from rows is not counted. Refuses the command if it would keep more than a request may.
+     */
+    default void hold(long bytes) {}
+
     /** Deletes all keys. The operation must {@linkplain Operation#deletesAll announce} that. */
     void deleteAll();
 

@@ -1,5 +1,7 @@
 package dev.varve.server.resp;
 
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import dev.varve.server.net.MemoryShare;
 import dev.varve.service.SizeLimits;
 import java.util.ArrayList;

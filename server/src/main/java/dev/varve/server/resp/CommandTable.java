@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.redis.Arguments;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -4,6 +4,8 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;

@@ -3,6 +3,8 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;

@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.redis.Arguments;
 import dev.varve.server.net.RemoteClient;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;

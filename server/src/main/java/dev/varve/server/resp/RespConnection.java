@@ -2,6 +2,8 @@ package dev.varve.server.resp;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;

@@ -1,6 +1,9 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.Glob;
 import dev.varve.service.Caller;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;

@@ -1,5 +1,7 @@
 package dev.varve.server.resp;
 
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import dev.varve.service.Permission;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

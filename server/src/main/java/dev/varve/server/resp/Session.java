@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.redis.CommandException;
 import java.util.Locale;
 
 /** What the commands of one connection have set. Used only on the connection's event loop. */

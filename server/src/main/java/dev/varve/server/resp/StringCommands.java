@@ -4,6 +4,8 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -3,6 +3,8 @@ package dev.varve.server.resp;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import dev.varve.service.ServiceException;
 import java.util.ArrayList;
 import java.util.List;

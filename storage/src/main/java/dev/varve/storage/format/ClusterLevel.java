@@ -30,6 +30,9 @@ public final class ClusterLevel {
     /** A key is absent from its deadline on, and not only when the leader has deleted it. */
     public static final int EXPIRY = 4;
 
+    /** Allows Redis commands that the leader runs: collections, databases, channels and scripts. */
+    public static final int REDIS = 5;
+
     /** The highest level that this version can read. */
     public static final int HIGHEST = EXPIRY;
 

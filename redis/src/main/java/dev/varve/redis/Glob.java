@@ -1,4 +1,4 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
 import java.util.Arrays;
 
@@ -6,7 +6,7 @@ import java.util.Arrays;
  * A pattern for keys, as in Redis: {@code *} stands for any bytes, {@code ?} for one, {@code [a-z]} for one of a set,
  * and {@code \} takes away the meaning of the next character.
  */
-final class Glob {
+public final class Glob {
 
     /** The time to match one key grows with the product of both lengths. */
     private static final int BYTES_MAX = 4 << 10;
@@ -14,7 +14,7 @@ final class Glob {
     private final byte[] pattern;
 
     /** @throws CommandException if the pattern is too long */
-    Glob(byte[] pattern) {
+    public Glob(byte[] pattern) {
         if (pattern.length > BYTES_MAX) {
             throw new CommandException("ERR the pattern has " + pattern.length + " bytes, the limit is " + BYTES_MAX
                     + ". Use a shorter one");
@@ -23,7 +23,7 @@ final class Glob {
     }
 
     /** Returns the beginning that all matching keys share. */
-    byte[] prefix() {
+    public byte[] prefix() {
         int end = 0;
         while (end < pattern.length && "*?[\\".indexOf(pattern[end]) < 0) {
             end++;
@@ -31,7 +31,7 @@ final class Glob {
         return Arrays.copyOf(pattern, end);
     }
 
-    boolean matches(byte[] key) {
+    public boolean matches(byte[] key) {
         // Goes back only to the last star: what an earlier one matched can stay as it is.
         int at = 0;
         int next = 0;

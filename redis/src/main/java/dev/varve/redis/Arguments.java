@@ -1,4 +1,4 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
 import dev.varve.commands.operations.Numbers;
 import java.nio.charset.StandardCharsets;
@@ -6,35 +6,39 @@ import java.util.Arrays;
 import java.util.List;
 
 /** The arguments of a command. The first one is its name. */
-final class Arguments {
+public sealed class Arguments permits Call {
 
-    static final int SHOWN_CHARACTERS_MAX = 128;
+    public static final int SHOWN_CHARACTERS_MAX = 128;
 
     /** The longest name, password or setting that the server keeps. */
-    static final int KEPT_BYTES_MAX = 1 << 10;
+    public static final int KEPT_BYTES_MAX = 1 << 10;
 
     private final byte[][] all;
 
-    Arguments(byte[][] all) {
+    public Arguments(byte[][] all) {
         this.all = all;
     }
 
+    Arguments(Arguments other) {
+        this(other.all);
+    }
+
     /** The number of arguments, the name included. */
-    int size() {
+    public int size() {
         return all.length;
     }
 
-    byte[] bytes(int index) {
+    public byte[] bytes(int index) {
         return all[index];
     }
 
     /** Returns the bytes as characters, without decoding them. */
-    String text(int index) {
+    public String text(int index) {
         return new String(all[index], StandardCharsets.ISO_8859_1);
     }
 
     /** Returns the beginning of an argument as text, as Redis shows it in errors: up to a zero byte. */
-    String shown(int index) {
+    public String shown(int index) {
         byte[] argument = all[index];
         int end = 0;
         while (end < Math.min(SHOWN_CHARACTERS_MAX, argument.length) && argument[end] != 0) {
@@ -48,7 +52,7 @@ final class Arguments {
      *
      * @throws CommandException if it is too long
      */
-    String kept(int index) {
+    public String kept(int index) {
         if (all[index].length > KEPT_BYTES_MAX) {
             throw new CommandException("ERR the text has " + all[index].length + " bytes, the limit is "
                     + KEPT_BYTES_MAX + ". Use a shorter one");
@@ -57,7 +61,7 @@ final class Arguments {
     }
 
     /** The size of all arguments after the name. */
-    long sizeBytes() {
+    public long sizeBytes() {
         long bytes = 0;
         for (int i = 1; i < all.length; i++) {
             bytes += all[i].length;
@@ -66,7 +70,7 @@ final class Arguments {
     }
 
     /** Returns whether an argument is this word, in capitals or not. */
-    boolean is(int index, String word) {
+    public boolean is(int index, String word) {
         byte[] argument = all[index];
         if (argument.length != word.length()) {
             return false;
@@ -84,7 +88,7 @@ final class Arguments {
     }
 
     /** Returns a whole number. */
-    long number(int index) {
+    public long number(int index) {
         Long number = Numbers.parse(all[index]);
         if (number == null) {
             throw CommandException.notAnInteger();
@@ -93,7 +97,7 @@ final class Arguments {
     }
 
     /** Requires the number of the only database. */
-    void requireDatabase(int index) {
+    public void requireDatabase(int index) {
         long number = number(index);
         if (number != (int) number) {
             throw new CommandException(
@@ -108,19 +112,19 @@ final class Arguments {
      *
      * @throws CommandException if it is empty
      */
-    byte[] key(int index) {
+    public byte[] key(int index) {
         return checkedKey(all[index]);
     }
 
     /** Returns the arguments from one index on, which are keys. */
-    List<byte[]> keysFrom(int first) {
+    public List<byte[]> keysFrom(int first) {
         List<byte[]> keys = List.of(Arrays.copyOfRange(all, first, all.length));
         keys.forEach(Arguments::checkedKey);
         return keys;
     }
 
     /** Returns the arguments from one index on. */
-    Arguments from(int first) {
+    public Arguments from(int first) {
         return new Arguments(Arrays.copyOfRange(all, first, all.length));
     }
 

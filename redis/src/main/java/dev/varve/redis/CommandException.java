@@ -1,16 +1,16 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
 /** A command that cannot be carried out. The message is the reply, which begins with a word in capitals. */
-final class CommandException extends RuntimeException {
+public final class CommandException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
     /** The beginning of the error for a transaction that is discarded. */
-    static final String ABORTED = "EXECABORT Transaction discarded ";
+    public static final String ABORTED = "EXECABORT Transaction discarded ";
 
     private final boolean needsLogin;
 
-    CommandException(String reply) {
+    public CommandException(String reply) {
         this(reply, false);
     }
 
@@ -20,35 +20,39 @@ final class CommandException extends RuntimeException {
     }
 
     /** The client has to log in, or has sent a wrong secret. */
-    static CommandException unauthenticated(String reply) {
+    public static CommandException unauthenticated(String reply) {
         return new CommandException(reply, true);
     }
 
     /** Returns whether the command is refused because the client has not logged in. */
-    boolean needsLogin() {
+    public boolean needsLogin() {
         return needsLogin;
     }
 
     /** The reply. */
-    String reply() {
+    public String reply() {
         return String.valueOf(getMessage());
     }
 
-    static CommandException syntax() {
+    public static CommandException wrongType() {
+        return new CommandException("WRONGTYPE Operation against a key holding the wrong kind of value");
+    }
+
+    public static CommandException syntax() {
         return new CommandException("ERR syntax error");
     }
 
-    static CommandException notAnInteger() {
+    public static CommandException notAnInteger() {
         return new CommandException("ERR value is not an integer or out of range");
     }
 
-    /** @param command the name in small letters, and that of a subcommand behind a {@code |} */
-    static CommandException arity(String command) {
+    /** Refuses a command, named in small letters. The name of a subcommand follows after a {@code |}. */
+    public static CommandException arity(String command) {
         String reason = "wrong number of arguments for '" + command + "' command";
         return new CommandException(command.equals("exec") ? ABORTED + "because of: " + reason : "ERR " + reason);
     }
 
-    static CommandException expireTime(String command) {
+    public static CommandException expireTime(String command) {
         return new CommandException("ERR invalid expire time in '" + command + "' command");
     }
 }

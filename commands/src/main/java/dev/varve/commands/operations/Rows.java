@@ -1,0 +1,77 @@
+package dev.varve.commands.operations;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows of one collection: a map from suffixes to values, sorted by the unsigned bytes of the suffixes. Every change
+ * also changes the collection's key, which keeps its deadline. Arrays are not copied, and nobody may modify them.
+ *
+ * <p>A collection without rows does not exist, unless it is a stream: the next look at its key finds nothing. Until
+ * then, rows can still be added. Like the {@link KeyView}, any method may stop the operation by an {@link Error}.
+ */
+public interface Rows {
+
+    KeyType type();
+
+    /** Returns the number of rows. */
+    long count();
+
+    /** Returns what the type keeps in the head, such as the ends of a list. Empty in a new collection. */
+    byte[] fields();
+
+    void setFields(byte[] fields);
+
+    /** Returns the value of a row, or null if there is no such row. */
+    byte @Nullable [] get(byte[] suffix);
+
+    /** Returns the length of a row's value, or -1 if there is no such row. */
+    int length(byte[] suffix);
+
+    /** Sets a row, and returns whether it is new. */
+    boolean put(byte[] suffix, byte[] value);
+
+    /** Adds a row that is known not to exist. That needs no read. */
+    void add(byte[] suffix, byte[] value);
+
+    /** Deletes a row, and returns whether it existed. */
+    boolean delete(byte[] suffix);
+
+    /** Deletes a row that is known to exist with a value of this length. That needs no read. */
+    void remove(byte[] suffix, int length);
+
+    /**
+     * Deletes the rows from one suffix (inclusive) to another (exclusive), and returns their number. Many rows take one
+     * range tombstone, so the size of a write does not limit them.
+     */
+    long deleteRange(byte[] from, byte[] to);
+
+    /**
+     * Visits the rows from one suffix (inclusive) to another (exclusive). The visitor may read rows, but not change
+     * this collection. In a large collection this needs a thread of the read pool, unlike the methods for one row.
+     */
+    void scan(byte[] from, byte[] to, boolean descending, Visitor visitor);
+
+    /** Visits all rows: those of a small collection in the order of insertion, otherwise in ascending order. */
+    void forEach(Visitor visitor);
+
+    /** Returns whether the head lists all rows, so that visiting all is cheap. */
+    boolean isSmall();
+
+    /** Receives rows. */
+    @FunctionalInterface
+    interface Visitor {
+
+        /** Returns whether to go on. The row is valid only during the call; its arrays stay valid. */
+        boolean visit(Row row);
+    }
+
+    /** A row that is visited. Its value is read only on demand. */
+    interface Row {
+
+        byte[] suffix();
+
+        int length();
+
+        byte[] value();
+    }
+}

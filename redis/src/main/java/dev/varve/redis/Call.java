@@ -1,0 +1,53 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Rows;
+import org.jspecify.annotations.Nullable;
+
+/** One call of a command: its arguments, its database, and the view of the keys. */
+public final class Call extends Arguments {
+
+    private final Database database;
+    private final KeyView view;
+
+    public Call(Arguments arguments, Database database, KeyView view) {
+        super(arguments);
+        this.database = database;
+        this.view = view;
+    }
+
+    public KeyView view() {
+        return view;
+    }
+
+    public Database database() {
+        return database;
+    }
+
+    /** Returns the key in the store that an argument names. {@link #bytes} is the name that the client knows. */
+    @Override
+    public byte[] key(int index) {
+        return database.key(super.key(index));
+    }
+
+    /**
+     * Returns the collection that an argument names, or null if the key does not exist.
+     *
+     * @throws CommandException if the key has another type
+     */
+    public @Nullable Rows rows(int index, KeyType type) {
+        byte[] key = key(index);
+        KeyType found = view.type(key);
+        if (found != null && found != type) {
+            throw CommandException.wrongType();
+        }
+        return found == null ? null : view.rows(key);
+    }
+
+    /** Returns the collection that an argument names, and creates it if the key does not exist. */
+    public Rows rowsOrNew(int index, KeyType type) {
+        Rows rows = rows(index, type);
+        return rows == null ? view.create(key(index), type) : rows;
+    }
+}

@@ -1,0 +1,33 @@
+package dev.varve.redis;
+
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** All commands that work on keys. */
+public final class RedisCommands {
+
+    private static final int NAME_BYTES_MAX = 32;
+
+    private static final Map<String, RedisCommand> COMMANDS = new LinkedHashMap<>();
+
+    private RedisCommands() {}
+
+    static void add(Family family) {
+        family.commands().forEach(command -> COMMANDS.put(command.name(), command));
+    }
+
+    public static List<RedisCommand> all() {
+        return List.copyOf(COMMANDS.values());
+    }
+
+    /** Returns the command with this name, in capitals or not; null if there is none. */
+    public static @Nullable RedisCommand find(byte[] name) {
+        return name.length > NAME_BYTES_MAX
+                ? null
+                : COMMANDS.get(new String(name, StandardCharsets.ISO_8859_1).toLowerCase(Locale.ROOT));
+    }
+}

@@ -1,0 +1,9 @@
+/** The commands of Redis, as functions of a view of keys. */
+module dev.varve.redis {
+    requires transitive dev.varve.commands;
+    requires dev.varve.lua;
+    requires dev.varve.storage;
+    requires static transitive org.jspecify;
+
+    exports dev.varve.redis;
+}
