@@ -83,6 +83,7 @@ final class ClientPorts {
                                     address,
                                     security(address, tls),
                                     limits,
+                                    options,
                                     version(),
                                     environment.wallClock(),
                                     environment.random()));

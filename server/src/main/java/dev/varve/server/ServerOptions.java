@@ -5,6 +5,7 @@ import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param advertisedHttp the {@code host:port} for clients in {@code Varve-Leader}. Null for the address that the server
  *     listens on. If it listens on all addresses, null stands for the host that the other nodes use for this one
  * @param resp the address of the port for Redis clients; null for none
+ * @param respOptions the options for Redis clients
  * @param nodeId the name of this node in {@code Varve-Leader}: letters, digits, {@code -}, {@code _} and {@code .}.
  *     Null for the name that was chosen when the store was created
  * @param cluster the settings of the cluster; null for a single server
@@ -50,6 +52,7 @@ public record ServerOptions(
         int httpPort,
         @Nullable String advertisedHttp,
         ClusterSettings.@Nullable Address resp,
+        RespOptions respOptions,
         @Nullable String nodeId,
         @Nullable ClusterSettings cluster,
         StoreOptions store,
@@ -130,10 +133,25 @@ public record ServerOptions(
         if (cluster != null && nodeId == null) {
             throw new IllegalArgumentException("a node of a cluster needs a name (--node-id)");
         }
-        if (advertisedHttp != null && !advertisedHttp.matches("[!-~]{1,255}:[0-9]{1,5}")) {
+        checkAdvertised("--advertise-http", advertisedHttp);
+    }
+
+    static void checkAdvertised(String option, @Nullable String address) {
+        if (address != null && !address.matches("[!-~]{1,255}:[0-9]{1,5}")) {
             throw new IllegalArgumentException(
-                    "the advertised address (--advertise-http) is \"" + advertisedHttp + "\", but must be HOST:PORT");
+                    "the advertised address (" + option + ") is \"" + address + "\", but must be HOST:PORT");
         }
+    }
+
+    /**
+     * Returns the host to advertise for a port. If that listens on all addresses, it is the one that the other nodes
+     * use for this node.
+     */
+    public String hostFor(InetSocketAddress listened) {
+        ClusterSettings.Address known = cluster == null ? null : cluster.peers().get(nodeId);
+        boolean everywhere = listened.getAddress().isAnyLocalAddress();
+        String host = everywhere && known != null ? known.host() : listened.getHostString();
+        return host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     }
 
     /** Returns a builder with the defaults for a directory. */
@@ -162,6 +180,7 @@ public record ServerOptions(
         private int httpPort = 8080;
         private @Nullable String advertisedHttp;
         private ClusterSettings.@Nullable Address resp;
+        private RespOptions respOptions = RespOptions.DEFAULT;
         private @Nullable String nodeId;
         private @Nullable ClusterSettings cluster;
         private StoreOptions store = StoreOptions.defaults();
@@ -198,6 +217,12 @@ public record ServerOptions(
         @CanIgnoreReturnValue
         public Builder resp(ClusterSettings.@Nullable Address address) {
             resp = address;
+            return this;
+        }
+
+        /** Sets the options for Redis clients. */
+        public Builder respOptions(RespOptions options) {
+            respOptions = options;
             return this;
         }
 
@@ -308,6 +333,7 @@ public record ServerOptions(
                     httpPort,
                     advertisedHttp,
                     resp,
+                    respOptions,
                     nodeId,
                     cluster,
                     store,

@@ -88,6 +88,9 @@ public final class ServeCommand implements Callable<Integer> {
             description = "Also serve Redis clients at this address. Without a value: ${FALLBACK-VALUE}.")
     private @Nullable HostPort resp;
 
+    @Mixin
+    private RedisSettings redis = new RedisSettings();
+
     @Option(
             names = "--advertise-http",
             paramLabel = "HOST:PORT",
@@ -385,6 +388,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .http(http.host(), http.port())
                     .advertisedHttp(advertiseHttp == null ? null : advertiseHttp.toString())
                     .resp(resp == null ? null : new ClusterSettings.Address(resp.host(), resp.port()))
+                    .respOptions(redis.options())
                     .nodeId(nodeId)
                     .cluster(cluster())
                     .timeouts(Timeouts.defaults()

@@ -49,8 +49,11 @@ public final class MessageIds {
     /** Asks the leader to log up to which time deadlines have passed. */
     public static final int TIME = 86;
 
+    /** Asks a node about its clients. */
+    public static final int QUESTION = 87;
+
     /** The highest of these numbers, which a node reports in its status. */
-    public static final int NEWEST = TIME;
+    public static final int NEWEST = QUESTION;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

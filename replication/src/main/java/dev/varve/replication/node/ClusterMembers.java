@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ExpiryLevel;
@@ -77,6 +78,7 @@ final class ClusterMembers {
     private final LeaderTime time;
     private final ExpiryLevel expiryLevel;
     private final ScanCursors cursors;
+    private final ClientQuestions clients;
 
     /** The address of this node's HTTP port; empty until it is known. */
     private volatile String http = "";
@@ -129,6 +131,8 @@ final class ClusterMembers {
         CursorQuestions questions = new CursorQuestions(transport, known::members, statuses, ticker);
         this.cursors = new ScanCursors(store.nodeId(), environment, questions);
         questions.answer(cursors);
+        this.clients = new ClientQuestions(transport, this::others, statuses);
+        clients.listen();
         new SecretQuestions(transport, this::others, statuses).share(users.uses());
         this.levels = new LevelRaising(
                 transport,
@@ -204,6 +208,11 @@ final class ClusterMembers {
                 .map(MessageIds::node)
                 .filter(node -> !node.equals(options.node()))
                 .toList();
+    }
+
+    /** Returns the way to ask the other members about their clients. */
+    ClientQuestions clients() {
+        return clients;
     }
 
     /** Returns the positions of unfinished scans. */

@@ -10,6 +10,7 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.group.ReplicatedStore;
 import dev.varve.replication.members.AppliedQuestions;
+import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -46,6 +47,8 @@ import dev.varve.storage.log.LogState;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -473,6 +476,16 @@ final class ClusterNode implements ServedStore {
     @Override
     public long lag() {
         return members.lag();
+    }
+
+    @Override
+    public void answerBy(ClientQuestions.Answerer answerer) {
+        members.clients().answerBy(answerer);
+    }
+
+    @Override
+    public CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
+        return members.clients().ask(question);
     }
 
     @Override

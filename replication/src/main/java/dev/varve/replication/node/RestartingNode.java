@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
+import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -32,6 +33,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -73,6 +76,9 @@ public final class RestartingNode implements ServedStore {
 
     @GuardedBy("lock")
     private @Nullable String http;
+
+    @GuardedBy("lock")
+    private ClientQuestions.@Nullable Answerer answerer;
 
     /** The checkpoint that should replace the store, or null. */
     @GuardedBy("lock")
@@ -288,6 +294,9 @@ public final class RestartingNode implements ServedStore {
             if (http != null) {
                 next.advertise(http);
             }
+            if (answerer != null) {
+                next.answerBy(answerer);
+            }
             node = next;
             trouble = null;
         } finally {
@@ -429,6 +438,22 @@ public final class RestartingNode implements ServedStore {
     @Override
     public @Nullable String leader() {
         return node.leader();
+    }
+
+    @Override
+    public void answerBy(ClientQuestions.Answerer own) {
+        lock.lock();
+        try {
+            answerer = own;
+            node.answerBy(own);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @Override
+    public CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
+        return node.askOthers(question);
     }
 
     @Override

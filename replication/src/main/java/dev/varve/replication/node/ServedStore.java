@@ -7,6 +7,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.operations.Times;
+import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -17,6 +18,8 @@ import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -161,6 +164,14 @@ public interface ServedStore extends AutoCloseable {
 
     /** Returns the positions of unfinished scans. It may be replaced later, so callers must not keep it. */
     ScanCursors cursors();
+
+    /** Sets who answers the other members' questions about this node's clients. */
+    default void answerBy(ClientQuestions.Answerer answerer) {}
+
+    /** Asks the other members about their clients; see {@link ClientQuestions#ask}. Never blocks. */
+    default CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
+        return CompletableFuture.completedFuture(Map.of());
+    }
 
     /** Returns the users of the store. */
     ServedUsers users();

@@ -1,7 +1,6 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.Problem;
-import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.EventLoops;
@@ -111,7 +110,7 @@ public final class HttpListener {
         admin.advertise(
                 advertised != null
                         ? advertised
-                        : hostOf(options) + ":" + address().getPort());
+                        : options.hostFor(listened) + ":" + address().getPort());
         onEachLoop(writer -> writer.setStore(keys.incarnation(), keys::durability));
         server.serve(services, access);
         onEachLoop(writer -> writer.setLeader(admin.leader())); // Until here, each tick has set no leader.
@@ -136,17 +135,5 @@ public final class HttpListener {
     /** The address of the port, with its actual number if the requested number was 0. */
     public InetSocketAddress address() {
         return port.address();
-    }
-
-    /**
-     * The host to advertise. If the server listens on all addresses, it is the one that the other nodes use for this
-     * node.
-     */
-    private String hostOf(ServerOptions options) {
-        ClusterSettings cluster = options.cluster();
-        ClusterSettings.Address known = cluster == null ? null : cluster.peers().get(options.nodeId());
-        boolean everywhere = listened.getAddress().isAnyLocalAddress();
-        String host = everywhere && known != null ? known.host() : listened.getHostString();
-        return host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.protocol.Problem;
+import dev.varve.server.ServerOptions;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.Port;
@@ -27,10 +28,11 @@ public final class RespListener {
             InetSocketAddress address,
             PortSecurity security,
             SizeLimits limits,
+            ServerOptions options,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
-        server = new RespServer(loops, security, limits, version, wallClock, random);
+        server = new RespServer(loops, security, limits, options.respOptions(), version, wallClock, random);
         port = loops.open(address, security, this::connect);
         server.setPort(port.address().getPort());
         port.accept();

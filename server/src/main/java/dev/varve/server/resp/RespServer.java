@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.server.RespOptions;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
@@ -32,6 +33,7 @@ final class RespServer extends PortContext {
     private static final String KEYSPACE_EVENTS = "notify-keyspace-events";
 
     private final EventLoops loops;
+    private final RespOptions options;
     private final String version;
     private final long startSeconds;
     private final InstantSource wallClock;
@@ -56,15 +58,21 @@ final class RespServer extends PortContext {
             EventLoops loops,
             PortSecurity security,
             SizeLimits limits,
+            RespOptions options,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
         super(limits, security);
         this.loops = loops;
+        this.options = options;
         this.version = version;
         this.wallClock = wallClock;
         this.startSeconds = wallClock.instant().getEpochSecond();
         this.random = random;
+    }
+
+    RespOptions options() {
+        return options;
     }
 
     void setPort(int number) {

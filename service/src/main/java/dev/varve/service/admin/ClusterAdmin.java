@@ -25,10 +25,12 @@ public final class ClusterAdmin {
 
     private final ServedStore served;
     private final AuditLog audit;
+    private final Questions questions;
 
     public ClusterAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
+        this.questions = new Questions(served);
     }
 
     // ---- Status ----
@@ -48,6 +50,11 @@ public final class ClusterAdmin {
     /** Tells the other nodes the HTTP address of this one. To be called once, before clients are served. */
     public void advertise(String httpAddress) {
         served.advertise(httpAddress);
+    }
+
+    /** Asks all nodes about their clients. */
+    public Questions questions() {
+        return questions;
     }
 
     /** Why clients should use another node now; null if this node takes reads and writes. */

@@ -1,0 +1,65 @@
+package dev.varve.cli.server;
+
+import dev.varve.cli.Durations;
+import dev.varve.cli.Sizes;
+import dev.varve.cli.Usage;
+import dev.varve.server.RespOptions;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options for Redis clients. */
+final class RedisSettings {
+
+    private static final Duration SCRIPT_TIME_MAX = Duration.ofHours(1);
+
+    @Option(
+            names = "--advertise-resp",
+            paramLabel = "HOST:PORT",
+            converter = HostPort.Converter.class,
+            description = "Address at which Redis clients reach this server, for those that ask it as a Sentinel."
+                    + " Default: that of --resp, as for --advertise-http.")
+    private @Nullable HostPort advertised;
+
+    @Option(
+            names = "--sentinel-name",
+            paramLabel = "NAME",
+            defaultValue = "varve",
+            description = "Name by which Sentinel clients ask for the leader. Default: ${DEFAULT-VALUE}.")
+    private String sentinelName = "";
+
+    @Option(
+            names = "--resp-databases",
+            paramLabel = "N",
+            defaultValue = "16",
+            description = "Number of databases for Redis clients. With 1, keys that begin with @redis-db/ are ordinary"
+                    + " keys. Default: ${DEFAULT-VALUE}.")
+    private int databases;
+
+    @Option(
+            names = "--script-time-limit",
+            paramLabel = "DURATION",
+            defaultValue = "1s",
+            converter = Durations.class,
+            description = "How long a Lua script can compute. One that takes longer fails and writes nothing."
+                    + " Default: ${DEFAULT-VALUE}.")
+    private Duration scriptTime = Duration.ZERO;
+
+    @Option(
+            names = "--script-memory-limit",
+            paramLabel = "SIZE",
+            defaultValue = "64MiB",
+            converter = Sizes.class,
+            description = "How much memory a Lua script can allocate. Default: ${DEFAULT-VALUE}.")
+    private long scriptMemory;
+
+    RespOptions options() {
+        return new RespOptions(
+                advertised == null ? null : advertised.toString(),
+                sentinelName,
+                databases,
+                Usage.unlessWithin(
+                        "--script-time-limit", scriptTime, Duration.ofMillis(1), SCRIPT_TIME_MAX, Durations::show),
+                Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show));
+    }
+}

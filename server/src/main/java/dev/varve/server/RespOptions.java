@@ -1,0 +1,38 @@
+package dev.varve.server;
+
+import dev.varve.redis.Database;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The options for Redis clients. They hold on every node, also on one without a Redis port, because any node may lead.
+ *
+ * @param advertised the {@code host:port} that {@code SENTINEL} tells clients. Null for the address of the port; see
+ *     {@link ServerOptions#advertisedHttp}
+ * @param sentinelName the name by which clients ask {@code SENTINEL} for the leader
+ * @param databases the number of databases, 1 to 16
+ * @param scriptTimeLimit how long a script may compute
+ * @param scriptMemoryBytes how much memory a script may allocate
+ */
+public record RespOptions(
+        @Nullable String advertised,
+        String sentinelName,
+        int databases,
+        Duration scriptTimeLimit,
+        long scriptMemoryBytes) {
+
+    public static final RespOptions DEFAULT =
+            new RespOptions(null, "varve", Database.COUNT, Duration.ofSeconds(1), 64L << 20);
+
+    public RespOptions {
+        ServerOptions.checkAdvertised("--advertise-resp", advertised);
+        if (!sentinelName.matches("[!-~]{1,255}")) {
+            throw new IllegalArgumentException("the name for Sentinel clients (--sentinel-name) is \"" + sentinelName
+                    + "\", but must have 1 to 255 visible ASCII characters");
+        }
+        if (databases < 1 || databases > Database.COUNT) {
+            throw new IllegalArgumentException("the number of databases (--resp-databases) is " + databases
+                    + ", but must be between 1 and " + Database.COUNT);
+        }
+    }
+}
