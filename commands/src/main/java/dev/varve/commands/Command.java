@@ -105,9 +105,12 @@ public record Command(
 
     /** Returns the {@link ClusterLevel} that the cluster or the store must have. */
     public int level() {
-        return operations.isEmpty()
-                ? 0
-                : onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
+        int least = onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
+        int level = 0;
+        for (Operation operation : operations) {
+            level = Math.max(level, Math.max(least, operation.level()));
+        }
+        return level;
     }
 
     /** Returns how many counters stand for the results, in remembered requests and in messages between nodes. */

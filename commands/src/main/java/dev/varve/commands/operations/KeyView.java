@@ -1,5 +1,8 @@
 package dev.varve.commands.operations;
 
+import dev.varve.storage.KeyRange;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public interface KeyView {
 
     /**
-     * Returns a key, or null if it does not exist.
+     * Returns a key, or null if it does not exist. A collection has a type and a deadline, but no bytes.
      *
      * @param lengthMax a longer value is not read, and the result has {@linkplain StoredValue#withoutBytes no bytes}
      */
@@ -33,7 +36,7 @@ public interface KeyView {
     long revision(byte[] key);
 
     /**
-     * Sets a key. Deletes it instead if it gets a new deadline that has passed.
+     * Sets a key to a string, whatever it holds. Deletes it instead if it gets a new deadline that has passed.
      *
      * @param deadlineMicros 0 for none
      */
@@ -42,9 +45,48 @@ public interface KeyView {
     /** Deletes a key, whether it exists or not. */
     void delete(byte[] key);
 
+    /** Changes only the deadline of a key that exists, of any type. A deadline that has passed deletes the key. */
+    default void setDeadline(byte[] key, long deadlineMicros) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Replaces a key by a copy of another one that exists, of any type and with its deadline. */
+    default void copyKey(byte[] from, byte[] to) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Deletes a range of keys. Unless the operation {@linkplain Operation#deletedRanges names} it, it runs twice. */
+    default void deleteKeys(KeyRange range) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Deletes all keys. */
+    void deleteAll();
+
+    /**
+     * Visits the keys of a range that the sender may read, in ascending order. In a write these are the committed keys
+     * with the command's own changes, and the command owns none of them. The visitor must not change keys.
+     */
+    default void scanKeys(KeyRange range, KeyVisitor visitor) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Receives keys. */
+    @FunctionalInterface
+    interface KeyVisitor {
+
+        /**
+         * Returns whether to go on.
+         *
+         * @param type reads the type of the key; valid only during the call
+         */
+        boolean visit(byte[] key, Supplier<KeyType> type);
+    }
+
     /** Returns the type of a key, or null if it does not exist. */
     default @Nullable KeyType type(byte[] key) {
-        return find(key) == null ? null : KeyType.STRING;
+        StoredValue found = find(key);
+        return found == null ? null : found.type();
     }
 
     /** Returns the rows of a key, or null if it does not exist or holds a string. */
@@ -52,7 +94,10 @@ public interface KeyView {
         throw new UnsupportedOperationException();
     }
 
-    /** Replaces a key, whatever it holds, by an empty collection without a deadline. */
+    /**
+     * Replaces a key, whatever it holds, by an empty collection without a deadline. The former rows of the key can
+     * still be read, but not changed.
+     */
     default Rows create(byte[] key, KeyType type) {
         throw new UnsupportedOperationException();
     }
@@ -68,11 +113,20 @@ public interface KeyView {
     /**
      * Counts memory that the operation is about to keep, such as a reply or the members of a union. What is only
      * visited or read from rows is not counted. Refuses the command if it would keep more than a request may.
+     *
+     * @param bytes added to the bytes of earlier calls; negative when the operation frees memory
      */
     default void hold(long bytes) {}
 
-    /** Deletes all keys. The operation must {@linkplain Operation#deletesAll announce} that. */
-    void deleteAll();
+    /** Returns for how long this run has waited for the disk so far. */
+    default long diskNanos() {
+        return 0;
+    }
+
+    /** Returns a source of random numbers. A repeated run gets other numbers. */
+    default RandomGenerator random() {
+        throw new UnsupportedOperationException();
+    }
 
     /** Copies a value into an array of another length. This counts against the limits of the write. */
     byte[] copy(byte[] value, int length);

@@ -1,6 +1,7 @@
 package dev.varve.commands.operations;
 
 import dev.varve.commands.operations.Result.Failure;
+import dev.varve.storage.KeyRange;
 import java.math.BigDecimal;
 import java.util.Arrays;
 import java.util.List;
@@ -34,6 +35,16 @@ public interface Operation {
     /** Returns whether the operation may delete all keys. */
     default boolean deletesAll() {
         return false;
+    }
+
+    /** Returns the ranges of keys that the operation is known to delete. */
+    default List<KeyRange> deletedRanges() {
+        return deletesAll() ? List.of(KeyRange.all()) : List.of();
+    }
+
+    /** Returns the cluster level that the operation needs, if that is above the level of transactions; or 0. */
+    default int level() {
+        return 0;
     }
 
     /** Returns whether the operation changes nothing, so that any node can apply it to a snapshot. */

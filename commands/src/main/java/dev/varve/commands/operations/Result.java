@@ -8,9 +8,16 @@ import org.jspecify.annotations.Nullable;
  * @param failure why the operation changed nothing, or null.
  * @param number 1 or 0 for yes or no, a count, a length, a new number, or a time
  * @param value the bytes of a key, or null if there is none
+ * @param type the type of the key that was read or deleted, or that has the wrong type. Nodes do not send it to each
+ *     other
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record Result(@Nullable Failure failure, long number, byte @Nullable [] value) {
+public record Result(@Nullable Failure failure, long number, byte @Nullable [] value, KeyType type) {
+
+    /** Creates a result that concerns no collection. */
+    public Result(@Nullable Failure failure, long number, byte @Nullable [] value) {
+        this(failure, number, value, KeyType.STRING);
+    }
 
     /** Why an operation changed nothing. */
     public enum Failure {
@@ -28,7 +35,9 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
          * The results of a command are larger than its sender has memory for, so none of its operations has taken
          * effect. This is its only result, and the number is the size that the results would have had.
          */
-        RESULTS_TOO_LARGE(6);
+        RESULTS_TOO_LARGE(6),
+        /** The operation needs a string, and the key holds a collection. */
+        WRONG_TYPE(7);
 
         private final int number;
 
@@ -55,6 +64,11 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
     /** Returns the result of an operation that has failed. */
     public static Result of(Failure failure) {
         return new Result(failure, 0, null);
+    }
+
+    /** Returns the result of an operation on a string that has found a collection. */
+    public static Result wrongType(KeyType type) {
+        return new Result(Failure.WRONG_TYPE, 0, null, type);
     }
 
     /** Returns a result that is a number. */

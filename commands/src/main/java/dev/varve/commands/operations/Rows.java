@@ -16,7 +16,13 @@ public interface Rows {
     /** Returns the number of rows. */
     long count();
 
-    /** Returns what the type keeps in the head, such as the ends of a list. Empty in a new collection. */
+    /** Returns the size of all suffixes and values. */
+    long sizeBytes();
+
+    /**
+     * Returns what the type keeps in the head, such as the ends of a list. Empty in a new collection. The fields of a
+     * stream begin with its number of entries, as 8 big-endian bytes.
+     */
     byte[] fields();
 
     void setFields(byte[] fields);
@@ -41,7 +47,7 @@ public interface Rows {
 
     /**
      * Deletes the rows from one suffix (inclusive) to another (exclusive), and returns their number. Many rows take one
-     * range tombstone, so the size of a write does not limit them.
+     * range tombstone, so the size of a write does not limit them. Counting them takes a {@link #scan}.
      */
     long deleteRange(byte[] from, byte[] to);
 

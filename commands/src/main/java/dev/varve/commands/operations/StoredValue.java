@@ -1,19 +1,42 @@
 package dev.varve.commands.operations;
 
 /**
- * The value of a key that exists.
+ * The value of a key that exists. Only a string has bytes; a collection has {@link Rows}.
  *
  * @param bytes the stored bytes, which nobody may modify
  * @param deadlineMicros when the key expires, in cluster time; 0 for never
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record StoredValue(byte[] bytes, long deadlineMicros) {
+public record StoredValue(KeyType type, byte[] bytes, long deadlineMicros) {
 
     /** Stands for bytes that nobody needs. */
     private static final byte[] NOT_READ = {};
 
-    /** Returns a key that exists, and whose bytes nobody needs. */
+    /** Creates a string. */
+    public StoredValue(byte[] bytes, long deadlineMicros) {
+        this(KeyType.STRING, bytes, deadlineMicros);
+    }
+
+    /** Returns a string whose bytes nobody needs. */
     public static StoredValue withoutBytes(long deadlineMicros) {
-        return new StoredValue(NOT_READ, deadlineMicros);
+        return withoutBytes(KeyType.STRING, deadlineMicros);
+    }
+
+    /** Returns a collection, or a string whose bytes nobody needs. */
+    public static StoredValue withoutBytes(KeyType type, long deadlineMicros) {
+        return new StoredValue(type, NOT_READ, deadlineMicros);
+    }
+
+    public boolean isString() {
+        return type == KeyType.STRING;
+    }
+
+    /** Returns the bytes of a string. The caller must have checked the type. */
+    @Override
+    public byte[] bytes() {
+        if (!isString()) {
+            throw new IllegalStateException("a " + type.text() + " is read as a string");
+        }
+        return bytes;
     }
 }

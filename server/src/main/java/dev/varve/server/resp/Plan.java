@@ -66,6 +66,7 @@ record Plan(List<Operation> operations, Reply reply) {
             case OUT_OF_RANGE -> "ERR increment or decrement would overflow";
             case NOT_A_DECIMAL -> "ERR value is not a valid float";
             case NO_SUCH_KEY -> "ERR no such key";
+            case WRONG_TYPE -> "WRONGTYPE Operation against a key holding the wrong kind of value";
             case TOO_LARGE, RESULTS_TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
         };
     }
