@@ -1,0 +1,18 @@
+package dev.varve.commands.operations;
+
+import java.util.function.IntConsumer;
+
+/** The subscribers of channels on one node. Thread-safe. */
+@FunctionalInterface
+public interface Audience {
+
+    /** The audience of a store that no server serves. */
+    Audience NOBODY = (channel, sharded, spend) -> 0;
+
+    /**
+     * Counts the subscriptions that match a channel. It never blocks.
+     *
+     * @param spend receives the work before it is done, in the steps of {@link KeyView#spend}
+     */
+    long receivers(byte[] channel, boolean sharded, IntConsumer spend);
+}
