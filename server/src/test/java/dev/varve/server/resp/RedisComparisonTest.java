@@ -11,27 +11,35 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Random commands get the same replies from Varve and from {@code redis-server} 7.0. Skipped if that program is
- * missing. {@code -Dvarve.redis.commands} and {@code -Dvarve.redis.seed} set how many commands there are, and which.
+ * Random commands get the same replies from Varve and from {@code redis-server} 7.2 or 7.0. Skipped if that program is
+ * missing. The properties {@code varve.redis.*} are listed in {@code docs/testing.md}.
  */
 @Tag("proof")
 class RedisComparisonTest {
 
     private static final int COMMANDS = Integer.getInteger("varve.redis.commands", 20_000);
     private static final long SEED = Long.getLong("varve.redis.seed", 1);
+    private static final String PROGRAM = System.getProperty("varve.redis.program", "redis-server");
+    private static final int FAMILY_COMMANDS = Integer.getInteger("varve.redis.family.commands", 2_000);
+    private static final String FAMILIES = System.getProperty("varve.redis.families", "");
+    private static final String MODES = System.getProperty("varve.redis.modes", "plain,multi,lua");
     private static final int PIPELINE_MAX = 60;
 
     /** Further differences follow from the first ones. */
@@ -49,15 +57,48 @@ class RedisComparisonTest {
     /** How far the times of both servers may be apart, in milliseconds. */
     private long apartMillis = 1;
 
+    private static Map<String, Function<RandomFamily.Round, RandomFamily>> families() {
+        Map<String, Function<RandomFamily.Round, RandomFamily>> families = new LinkedHashMap<>();
+        return families;
+    }
+
+    @Test
+    void eachFamilyRepliesAsRedisDoesAlsoInTransactionsAndScripts() throws Exception {
+        List<FamilyComparison.Mode> modes = Stream.of(
+                        MODES.toUpperCase(Locale.ROOT).split(",", -1))
+                .map(FamilyComparison.Mode::valueOf)
+                .toList();
+        Collection<String> names = FAMILIES.isEmpty() ? families().keySet() : List.of(FAMILIES.split(",", -1));
+        int redisPort = FreePort.find();
+        Process redis = redis(redisPort);
+        try (VarveServer server = VarveServer.start(options());
+                RedisSocket expected = connect(redisPort);
+                RedisSocket actual =
+                        connect(Objects.requireNonNull(server.respAddress()).getPort())) {
+            FamilyComparison comparison = new FamilyComparison(expected, actual, modes);
+            for (String name : names) {
+                var family = Objects.requireNonNull(families().get(name), "there is no family " + name);
+                differences.addAll(comparison.differences(family, SEED, FAMILY_COMMANDS));
+            }
+        } finally {
+            redis.destroy();
+            redis.waitFor();
+        }
+        assertThat(differences).as("seed " + SEED).isEmpty();
+    }
+
+    private ServerOptions options() {
+        return ServerOptions.builder(directory.resolve("varve"))
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .build();
+    }
+
     @Test
     void repliesAreThoseOfRedis() throws Exception {
         int redisPort = FreePort.find();
         Process redis = redis(redisPort);
-        ServerOptions options = ServerOptions.builder(directory.resolve("varve"))
-                .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .build();
-        try (VarveServer server = VarveServer.start(options)) {
+        try (VarveServer server = VarveServer.start(options())) {
             int varvePort = Objects.requireNonNull(server.respAddress()).getPort();
             Random random = new Random(SEED);
             RandomCommands commands = new RandomCommands(random);
@@ -86,36 +127,13 @@ class RedisComparisonTest {
                 quit = command.getFirst().equalsIgnoreCase("QUIT");
             }
             long begin = System.nanoTime();
-            List<Reply> wanted = call(expected, pipeline);
-            List<Reply> found = call(actual, pipeline);
+            List<Reply> wanted = expected.callAll(pipeline);
+            List<Reply> found = actual.callAll(pipeline);
             apartMillis = Math.max(apartMillis, 1 + TimeUnit.NANOSECONDS.toMillis(2 * (System.nanoTime() - begin)));
             for (int i = 0; i < pipeline.size(); i++) {
                 compare(pipeline.get(i), wanted.get(i), found.get(i));
             }
         }
-    }
-
-    private static List<Reply> call(RedisSocket server, List<List<String>> pipeline) throws Exception {
-        // A server may wait with further commands until its replies are read.
-        Thread sender = Thread.startVirtualThread(() -> {
-            try {
-                server.sendAll(pipeline);
-            } catch (IOException e) {
-                // The replies are missing then.
-            }
-        });
-        List<Reply> replies = new ArrayList<>();
-        for (int i = 0; i < pipeline.size(); i++) {
-            try {
-                replies.add(server.read());
-            } catch (IOException e) {
-                // Waiting for each further reply would take minutes.
-                replies.addAll(Collections.nCopies(pipeline.size() - i, new Reply(e.toString(), List.of())));
-                break;
-            }
-        }
-        sender.join();
-        return replies;
     }
 
     private void compare(List<String> command, Reply wanted, Reply found) {
@@ -228,7 +246,7 @@ class RedisComparisonTest {
     private Process redis(int port) throws IOException {
         try {
             return new ProcessBuilder(
-                            "redis-server",
+                            PROGRAM,
                             "--port",
                             "" + port,
                             "--bind",
@@ -243,7 +261,7 @@ class RedisComparisonTest {
                     .redirectOutput(directory.resolve("redis.log").toFile())
                     .start();
         } catch (IOException e) {
-            Assumptions.abort("redis-server is not installed: " + e.getMessage());
+            Assumptions.abort(PROGRAM + " is not installed: " + e.getMessage());
             throw e;
         }
     }

@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /** A client that shows replies as they are. */
@@ -47,6 +48,30 @@ public final class RedisSocket implements AutoCloseable {
         write(out.toByteArray());
     }
 
+    /** Sends a pipeline and returns its replies. A reply that does not arrive has the text of the exception. */
+    List<Reply> callAll(List<List<String>> pipeline) throws InterruptedException {
+        // A server may wait with further commands until its replies are read.
+        Thread sender = Thread.startVirtualThread(() -> {
+            try {
+                sendAll(pipeline);
+            } catch (IOException e) {
+                // The replies are missing then.
+            }
+        });
+        List<Reply> replies = new ArrayList<>();
+        for (int i = 0; i < pipeline.size(); i++) {
+            try {
+                replies.add(read());
+            } catch (IOException e) {
+                // Waiting for each further reply would take minutes.
+                replies.addAll(Collections.nCopies(pipeline.size() - i, new Reply(e.toString(), List.of())));
+                break;
+            }
+        }
+        sender.join();
+        return replies;
+    }
+
     void write(byte[] bytes) throws IOException {
         socket.getOutputStream().write(bytes);
     }
@@ -56,9 +81,7 @@ public final class RedisSocket implements AutoCloseable {
     }
 
     String reply() throws IOException {
-        StringBuilder reply = new StringBuilder();
-        flatten(read(), reply);
-        return reply.toString().strip();
+        return read().flat();
     }
 
     private static void flatten(Reply reply, StringBuilder text) {
@@ -72,7 +95,15 @@ public final class RedisSocket implements AutoCloseable {
      * @param text its first line, and behind a space its bytes
      * @param elements those of an array, a set or a map
      */
-    record Reply(String text, List<Reply> elements) {}
+    record Reply(String text, List<Reply> elements) {
+
+        /** Returns the texts of the reply and of its elements, with spaces between them. */
+        String flat() {
+            StringBuilder flat = new StringBuilder();
+            flatten(this, flat);
+            return flat.toString().strip();
+        }
+    }
 
     Reply read() throws IOException {
         String line = line();

@@ -1,0 +1,202 @@
+package dev.varve.server.resp;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.varve.redis.Arguments;
+import dev.varve.redis.RedisCommand;
+import dev.varve.redis.RedisCommands;
+import dev.varve.server.resp.RedisSocket.Reply;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the commands of a family to Redis and to Varve, and compares the replies. Rounds alternate between small and
+ * large collections, and between RESP2 and RESP3. Each pipeline is sent plain, as a transaction, or through scripts.
+ */
+final class FamilyComparison {
+
+    /** How commands are sent. */
+    enum Mode {
+        PLAIN,
+        MULTI,
+        LUA
+    }
+
+    private static final int ROUND_COMMANDS = 500;
+    private static final int PIPELINE_MAX = 100;
+    private static final int DIFFERENCES_MAX = 8;
+    private static final Pattern SCORE = Pattern.compile("(?:\\$\\d+ |(,))(-?\\d{1,400}(?:\\.\\d+)?(?:e[+-]?\\d+)?)");
+
+    private final RedisSocket redis;
+    private final RedisSocket varve;
+    private final List<Mode> modes;
+    private final boolean redis70;
+
+    /** The commands of the round so far. */
+    private final List<List<String>> history = new ArrayList<>();
+
+    FamilyComparison(RedisSocket redis, RedisSocket varve, List<Mode> modes) throws IOException {
+        this.redis = redis;
+        this.varve = varve;
+        this.modes = modes;
+        this.redis70 = redis.call("INFO", "server").contains("redis_version:7.0.");
+    }
+
+    /** Returns the first difference of each round that has one. */
+    List<String> differences(Function<RandomFamily.Round, RandomFamily> generator, long seed, int commands)
+            throws Exception {
+        List<String> differences = new ArrayList<>();
+        for (int round = 0; round * ROUND_COMMANDS < commands && differences.size() < DIFFERENCES_MAX; round++) {
+            Random random = new Random(seed * 1_000_003 + round);
+            RandomFamily family = generator.apply(new RandomFamily.Round(random, round % 2 == 1, redis70));
+            int version = 2 + round / 2 % 2;
+            String difference = compareRound(family, version);
+            if (difference != null) {
+                differences.add("\nRound " + round + ", RESP" + version + ", " + difference);
+            }
+        }
+        return differences;
+    }
+
+    private @Nullable String compareRound(RandomFamily family, int version) throws Exception {
+        history.clear();
+        for (RedisSocket server : List.of(redis, varve)) {
+            server.call("HELLO", Integer.toString(version));
+            server.call("FLUSHALL");
+        }
+        String difference = compare(family, family.fill(), Mode.PLAIN, version);
+        for (int sent = 0, turn = 0; sent < ROUND_COMMANDS && difference == null; turn++) {
+            Mode mode = modes.get(turn % modes.size());
+            List<List<String>> commands = new ArrayList<>();
+            for (int size = 1 + family.random.nextInt(PIPELINE_MAX); commands.size() < size; ) {
+                List<String> command = family.next();
+                if (isComparable(command, mode)) {
+                    commands.add(command);
+                }
+            }
+            sent += commands.size();
+            difference = compare(family, commands, mode, version);
+        }
+        return difference;
+    }
+
+    private static boolean isComparable(List<String> words, Mode mode) {
+        RedisCommand command = RedisCommands.find(words.getFirst().getBytes(ISO_8859_1));
+        if (command == null || !command.accepts(words.size())) {
+            return mode != Mode.MULTI; // It would discard the whole transaction.
+        }
+        if (mode == Mode.MULTI && command.arity() == -2 && command.keys().first() == 2 && !hasSubcommand(words)) {
+            return false;
+        }
+        byte[][] bytes = words.stream().map(word -> word.getBytes(ISO_8859_1)).toArray(byte[][]::new);
+        return IntStream.of(command.keys().indexes(new Arguments(bytes))).noneMatch(key -> bytes[key].length == 0);
+    }
+
+    /** Redis checks a subcommand and its number of arguments when it queues it, and Varve when it runs it. */
+    private static boolean hasSubcommand(List<String> words) {
+        return switch (words.get(1)) {
+            case "CREATE", "SETID" -> words.size() >= 5;
+            case "CREATECONSUMER", "DELCONSUMER" -> words.size() == 5;
+            case "DESTROY", "CONSUMERS" -> words.size() == 4;
+            case "GROUPS" -> words.size() == 3;
+            case "STREAM" -> words.size() >= 3;
+            default -> false;
+        };
+    }
+
+    private @Nullable String compare(RandomFamily family, List<List<String>> commands, Mode mode, int version)
+            throws Exception {
+        List<List<String>> pipeline = wrap(commands, mode, version);
+        List<Reply> wanted = redis.callAll(pipeline);
+        List<Reply> found = varve.callAll(pipeline);
+        if (mode == Mode.MULTI) {
+            if (wanted.getLast().elements().size() != commands.size()
+                    || found.getLast().elements().size() != commands.size()) {
+                return "EXEC of " + shown(commands) + "\nRedis: " + shown(wanted.getLast()) + "\nVarve: "
+                        + shown(found.getLast());
+            }
+            wanted = wanted.getLast().elements();
+            found = found.getLast().elements();
+        }
+        for (int i = 0; i < commands.size(); i++) {
+            List<String> command = commands.get(i);
+            if (!isSame(family, command, wanted.get(i), found.get(i), mode)) {
+                return mode + ": " + shown(command) + "\nRedis: " + shown(wanted.get(i)) + "\nVarve: "
+                        + shown(found.get(i)) + "\nAfter: " + earlier(command);
+            }
+            history.add(command);
+        }
+        return null;
+    }
+
+    private static List<List<String>> wrap(List<List<String>> commands, Mode mode, int version) {
+        List<List<String>> pipeline = new ArrayList<>(commands);
+        if (mode == Mode.MULTI) {
+            pipeline.addFirst(List.of("MULTI"));
+            pipeline.addLast(List.of("EXEC"));
+        } else if (mode == Mode.LUA) {
+            String script = "redis.setresp(" + version + ") return redis.pcall(unpack(ARGV))";
+            pipeline.replaceAll(command -> {
+                List<String> call = new ArrayList<>(List.of("EVAL", script, "0"));
+                call.addAll(command);
+                return call;
+            });
+        }
+        return pipeline;
+    }
+
+    private boolean isSame(RandomFamily family, List<String> command, Reply wanted, Reply found, Mode mode) {
+        if (wanted.equals(found)) {
+            return true;
+        }
+        if (wanted.text().startsWith("-") || found.text().startsWith("-")) {
+            // Redis repeats any bytes of an argument. Varve's errors are printable text.
+            String printable = wanted.text().replaceFirst("(?s)[^ -~].*", "");
+            boolean repeatsBytes =
+                    !printable.equals(wanted.text()) && found.text().startsWith(printable);
+            boolean oldWords = redis70 && mode == Mode.LUA && wanted.text().contains("Redis command");
+            return repeatsBytes || (oldWords && found.text().contains("Redis command"));
+        }
+        return canonical(family.comparable(command, wanted)).equals(canonical(family.comparable(command, found)));
+    }
+
+    /** Sorts sets and maps. Redis 7.0 prints scores with 17 digits, so they are compared as numbers. */
+    private Reply canonical(Reply reply) {
+        Matcher score = SCORE.matcher(reply.text());
+        if (redis70 && score.matches()) {
+            return new Reply((score.group(1) == null ? "$ " : ",") + Double.parseDouble(score.group(2)), List.of());
+        }
+        Reply inner = new Reply(
+                reply.text(), reply.elements().stream().map(this::canonical).toList());
+        return switch (reply.text().charAt(0)) {
+            case '~' -> RandomFamily.sorted(inner, 1);
+            case '%' -> RandomFamily.sorted(inner, 2);
+            default -> inner;
+        };
+    }
+
+    /** Returns the last commands that name one of the first two arguments of a command. */
+    private String earlier(List<String> command) {
+        List<String> names = command.subList(1, Math.min(3, command.size()));
+        List<String> related = history.stream()
+                .filter(other -> other.stream().limit(3).anyMatch(names::contains))
+                .map(other -> cut(String.join(" ", other), 80))
+                .toList();
+        return String.join(" | ", related.subList(Math.max(0, related.size() - 12), related.size()));
+    }
+
+    private static String shown(Object value) {
+        return cut(value instanceof Reply reply ? reply.flat() : value.toString(), 500);
+    }
+
+    private static String cut(String text, int length) {
+        return text.substring(0, Math.min(text.length(), length)).replaceAll("[^ -~]", "?");
+    }
+}
