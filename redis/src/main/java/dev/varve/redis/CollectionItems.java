@@ -1,0 +1,83 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.Rows;
+import dev.varve.redis.types.ElementList;
+import dev.varve.redis.types.End;
+import dev.varve.redis.types.Hash;
+import dev.varve.redis.types.MemberSet;
+import dev.varve.redis.types.NamedCollection;
+import dev.varve.redis.types.SortedSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The items of hashes, sets, lists and sorted sets. */
+public enum CollectionItems implements Items {
+    HASH("a field and its value", 2),
+    SET("one member", 1),
+    LIST("one element", 1),
+    SORTED_SET("a member and its score", 2);
+
+    private final String form;
+    private final int length;
+
+    CollectionItems(String form, int length) {
+        this.form = form;
+        this.length = length;
+    }
+
+    @Override
+    public long size(Rows rows) {
+        return this == LIST
+                ? new ElementList(rows).size()
+                : NamedCollection.of(rows).size();
+    }
+
+    @Override
+    public byte[] from(Rows rows) {
+        return this == LIST
+                ? new ElementList(rows).from()
+                : NamedCollection.of(rows).from();
+    }
+
+    @Override
+    public byte[] to(Rows rows) {
+        return this == LIST
+                ? new ElementList(rows).to()
+                : NamedCollection.of(rows).to();
+    }
+
+    @Override
+    public List<byte[]> item(Rows.Row row) {
+        return switch (this) {
+            case HASH -> List.of(Hash.nameOf(row), Hash.value(row));
+            case SET -> List.of(MemberSet.nameOf(row));
+            case LIST -> List.of(row.value());
+            case SORTED_SET -> List.of(SortedSet.nameOf(row), Doubles.bytes(SortedSet.score(row)));
+        };
+    }
+
+    @Override
+    public void add(Rows rows, List<List<byte[]>> items) {
+        for (List<byte[]> item : items) {
+            if (item.size() != length) {
+                throw new CommandException("ERR an item of a " + rows.type().text() + " is " + form
+                        + ", but this one has " + item.size() + " strings");
+            }
+            byte[] first = item.getFirst();
+            switch (this) {
+                case HASH -> new Hash(rows).put(first, item.getLast());
+                case SET -> new MemberSet(rows).add(first);
+                case LIST -> new ElementList(rows).push(End.LAST, first);
+                case SORTED_SET -> put(new SortedSet(rows), first, Doubles.parse(item.getLast()));
+            }
+        }
+    }
+
+    private static void put(SortedSet set, byte[] member, @Nullable Double score) {
+        if (score == null) {
+            throw new CommandException(
+                    "ERR the score of a member is not a number. Use a form such as 1.5, 2e9 or -inf");
+        }
+        set.put(member, set.score(member), score);
+    }
+}

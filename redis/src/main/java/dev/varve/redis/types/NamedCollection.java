@@ -1,0 +1,103 @@
+package dev.varve.redis.types;
+
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.Rows.Row;
+import dev.varve.commands.operations.Rows.Visitor;
+import java.util.function.Consumer;
+
+/**
+ * A collection whose members have names. Each member has a row that is sorted by the checksum of its name. So the next
+ * checksum is a cursor that needs no state, and a random checksum leads to a random member.
+ */
+public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet {
+
+    private static final long CRC_MAX = 0xffff_ffffL;
+
+    final Rows rows;
+
+    NamedCollection(Rows rows) {
+        this.rows = rows;
+    }
+
+    /** Returns the hash, set or sorted set that has these rows. */
+    public static NamedCollection of(Rows rows) {
+        return switch (rows.type()) {
+            case HASH -> new Hash(rows);
+            case SET -> new MemberSet(rows);
+            case ZSET -> new SortedSet(rows);
+            case STRING, LIST, STREAM -> throw new IllegalArgumentException(rows.type() + " has no named members");
+        };
+    }
+
+    /** Returns the number of members. */
+    public long size() {
+        return rows.count();
+    }
+
+    /** Returns whether the head lists all members. */
+    public final boolean isSmall() {
+        return rows.isSmall();
+    }
+
+    public final boolean contains(byte[] name) {
+        return rows.length(Names.suffix(name)) >= 0;
+    }
+
+    /** Removes a member, and returns whether it existed. */
+    public boolean remove(byte[] name) {
+        return rows.delete(Names.suffix(name));
+    }
+
+    /** Returns the name of the member that a visited row stands for. */
+    public abstract byte[] name(Row row);
+
+    /** Visits one row for each member. */
+    public void forEach(Visitor visitor) {
+        rows.forEach(visitor);
+    }
+
+    /** Returns the first suffix of the rows that {@link #forEach} visits. */
+    public byte[] from() {
+        return Names.from(0);
+    }
+
+    /** Returns the exclusive end of those suffixes. */
+    public byte[] to() {
+        return Names.end();
+    }
+
+    /**
+     * Visits about so many members from a cursor on, and returns the next cursor, or 0 at the end. Members with the
+     * same checksum are visited together.
+     */
+    public final long scan(long cursor, long count, Consumer<Row> visitor) {
+        if (cursor < 0 || cursor > CRC_MAX) {
+            return 0;
+        }
+        var page = new Visitor() {
+            long visited;
+            long previous;
+            long next;
+
+            @Override
+            public boolean visit(Row row) {
+                long crc = Names.crc(row.suffix());
+                if (visited >= count && crc != previous) {
+                    next = crc;
+                    return false;
+                }
+                visited++;
+                previous = crc;
+                visitor.accept(row);
+                return true;
+            }
+        };
+        rows.scan(Names.from(cursor), Names.end(), false, page);
+        return page.next;
+    }
+
+    /** Returns the row that a visitor has seen with this suffix. Its value is read on demand. */
+    public final Row row(byte[] suffix) {
+        return new KnownRow(rows, suffix);
+    }
+}

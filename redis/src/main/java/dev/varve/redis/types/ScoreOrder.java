@@ -1,0 +1,244 @@
+package dev.varve.redis.types;
+
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.Rows.Row;
+import dev.varve.commands.operations.Rows.Visitor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The members of a sorted set in the order of their scores.
+ *
+ * <p>Invariant: the head has the lowest and the highest suffix, exactly. Every scan is clipped to them, so it never
+ * passes the tombstones of earlier pops. A range outside them reads nothing, and a member at an end needs no scan.
+ */
+final class ScoreOrder {
+
+    /** The first step of a search for a rank, in rows. */
+    private static final long RANK_STEP_ROWS = 128;
+
+    /** A search for a rank goes so many times faster from the end that is likely to be nearer. */
+    private static final int RANK_PREFERENCE = 4;
+
+    private final Rows rows;
+
+    ScoreOrder(Rows rows) {
+        this.rows = rows;
+    }
+
+    long size() {
+        return rows.count() / 2;
+    }
+
+    static byte[] name(Row row) {
+        byte[] shortened = ScoreKeys.shortenedName(row.suffix());
+        return Names.isLong(shortened) ? row.value() : shortened;
+    }
+
+    /** Returns the suffix at an end of a set that is not empty. */
+    byte[] end(End end) {
+        byte[] fields = rows.fields();
+        int border = Short.BYTES + ByteBuffer.wrap(fields).getShort();
+        return end == End.FIRST
+                ? Arrays.copyOfRange(fields, Short.BYTES, border)
+                : Arrays.copyOfRange(fields, border, fields.length);
+    }
+
+    private void setEnds(byte[] lowest, byte[] highest) {
+        rows.setFields(ByteBuffer.allocate(Short.BYTES + lowest.length + highest.length)
+                .putShort((short) lowest.length)
+                .put(lowest)
+                .put(highest)
+                .array());
+    }
+
+    /** Moves the ends for a suffix that is about to be added. */
+    void extendTo(byte[] suffix) {
+        if (size() == 0) {
+            setEnds(suffix, suffix);
+        } else if (isBelow(suffix, end(End.FIRST))) {
+            setEnds(suffix, end(End.LAST));
+        } else if (isBelow(end(End.LAST), suffix)) {
+            setEnds(end(End.FIRST), suffix);
+        }
+    }
+
+    /** Moves the ends after members were removed, of which these had the lowest and the highest suffix. */
+    void shrinkFrom(byte[] lowestRemoved, byte[] highestRemoved) {
+        byte[] lowest = end(End.FIRST);
+        byte[] highest = end(End.LAST);
+        boolean lowestGone = Arrays.equals(lowest, lowestRemoved);
+        boolean highestGone = Arrays.equals(highest, highestRemoved);
+        if (size() == 0 || !(lowestGone || highestGone)) {
+            return;
+        }
+        if (lowestGone) {
+            lowest = size() == 1 && !highestGone ? highest : first(lowest, ScoreKeys.successor(highest), false);
+        }
+        if (highestGone) {
+            highest = size() == 1 ? lowest : first(lowest, highest, true);
+        }
+        setEnds(lowest, highest);
+    }
+
+    private byte[] first(byte[] from, byte[] to, boolean descending) {
+        List<byte[]> found = new ArrayList<>(1);
+        rows.scan(from, to, descending, new Window(0, 1, row -> found.add(row.suffix())));
+        return found.getFirst();
+    }
+
+    /** Returns the rows of a range, in a set that is not empty. */
+    Span span(Range range) {
+        return switch (range) {
+            case Range.Scores(double min, boolean minExcluded, double max, boolean maxExcluded) ->
+                new Span(
+                        minExcluded ? ScoreKeys.after(min) : ScoreKeys.before(min),
+                        maxExcluded ? ScoreKeys.before(max) : ScoreKeys.after(max),
+                        null);
+            case Range.Lexical names -> span(names);
+        };
+    }
+
+    /** Suffixes are sorted by name only if all scores are equal, and only by the beginning of a long name. */
+    private Span span(Range.Lexical names) {
+        double score = ScoreKeys.score(end(End.FIRST));
+        if (score != ScoreKeys.score(end(End.LAST))) {
+            return new Span(end(End.FIRST), ScoreKeys.successor(end(End.LAST)), names);
+        }
+        boolean exact =
+                !Names.isLong(names.min().name()) && !Names.isLong(names.max().name());
+        return new Span(
+                suffix(score, names.min(), End.FIRST), suffix(score, names.max(), End.LAST), exact ? null : names);
+    }
+
+    /** Returns the suffix of a border. For a long name, the span then has all names with the same beginning. */
+    private static byte[] suffix(double score, Range.Border border, End end) {
+        byte[] name = border.name();
+        if (Names.isLong(name)) {
+            int length = end == End.FIRST ? Names.SHORT_BYTES_MAX : 2 * Names.SHORT_BYTES_MAX;
+            byte[] widest = Arrays.copyOf(name, length);
+            Arrays.fill(widest, Names.SHORT_BYTES_MAX, length, (byte) 0xff);
+            return ScoreKeys.of(score, widest);
+        }
+        return switch (border.side()) {
+            case BELOW_NAME -> ScoreKeys.of(score, name);
+            case ABOVE_NAME -> ScoreKeys.successor(ScoreKeys.of(score, name));
+            case ABOVE_ALL -> ScoreKeys.after(score);
+        };
+    }
+
+    /** Returns the rows from a rank on, which exists and counts from one end, up to the other end. */
+    Span spanFrom(End from, long rank) {
+        byte[] start = suffixAt(from, rank);
+        return from == End.FIRST
+                ? new Span(start, ScoreKeys.successor(end(End.LAST)), null)
+                : new Span(end(End.FIRST), ScoreKeys.successor(start), null);
+    }
+
+    private byte[] suffixAt(End from, long rank) {
+        if (rank > size() / 2) {
+            return suffixAt(from.opposite(), size() - 1 - rank);
+        } else if (rank == 0) {
+            return end(from);
+        }
+        List<byte[]> found = new ArrayList<>(1);
+        visit(span(Range.ALL), from, new Window(rank, 1, row -> found.add(row.suffix())));
+        return found.getFirst();
+    }
+
+    boolean isCoveredBy(Span span) {
+        return span.filter() == null && contains(span, end(End.FIRST)) && contains(span, end(End.LAST));
+    }
+
+    long count(Span span) {
+        if (isCoveredBy(span)) {
+            return size();
+        }
+        long[] count = {0};
+        visit(span, End.FIRST, _ -> ++count[0] > 0);
+        return count[0];
+    }
+
+    /**
+     * Returns the number of members below a suffix that exists. The nearer end is unknown, so two scans take turns with
+     * growing steps, until one reaches the suffix. The scores of the ends suggest which one to prefer.
+     */
+    long rank(byte[] suffix) {
+        byte[] lowest = end(End.FIRST);
+        byte[] highest = end(End.LAST);
+        if (Arrays.equals(suffix, highest)) {
+            return size() - 1;
+        }
+        double score = ScoreKeys.score(suffix);
+        double below = score - ScoreKeys.score(lowest);
+        double above = ScoreKeys.score(highest) - score;
+        Counter up = new Counter(End.FIRST, new Span(lowest, suffix, null));
+        Counter down = new Counter(End.LAST, new Span(ScoreKeys.successor(suffix), ScoreKeys.successor(highest), null));
+        Counter preferred = above < below ? down : up;
+        Counter other = above < below ? up : down;
+        for (long step = RANK_STEP_ROWS; ; step *= 2) {
+            if (preferred.advance(RANK_PREFERENCE * step)) {
+                return preferred.rank();
+            } else if (other.advance(step)) {
+                return other.rank();
+            }
+        }
+    }
+
+    /** Counts the rows of a span in steps. */
+    private final class Counter {
+
+        private final End from;
+        private Span rest;
+        private long count;
+
+        Counter(End from, Span span) {
+            this.from = from;
+            this.rest = span;
+        }
+
+        /** Counts up to so many further rows, and returns whether fewer were left. */
+        boolean advance(long step) {
+            long goal = count + step;
+            visit(rest, from, row -> {
+                if (++count == goal) {
+                    rest = rest.behind(from, row.suffix());
+                }
+                return count < goal;
+            });
+            return count < goal;
+        }
+
+        long rank() {
+            return from == End.FIRST ? count : size() - 1 - count;
+        }
+    }
+
+    /** Visits the members of a span, beginning at one end. */
+    void visit(Span span, End from, Visitor visitor) {
+        Range.Lexical filter = span.filter();
+        Visitor filtered = filter == null ? visitor : row -> !filter.contains(name(row)) || visitor.visit(row);
+        byte[] near = end(from);
+        byte[] far = end(from.opposite());
+        if (contains(span, near) && !filtered.visit(new KnownRow(rows, near))) {
+            return;
+        }
+        byte[] lowest = from == End.FIRST ? ScoreKeys.successor(near) : far;
+        byte[] beyond = from == End.FIRST ? ScoreKeys.successor(far) : near;
+        byte[] low = isBelow(span.from(), lowest) ? lowest : span.from();
+        byte[] high = isBelow(beyond, span.to()) ? beyond : span.to();
+        if (isBelow(low, high)) {
+            rows.scan(low, high, from == End.LAST, filtered);
+        }
+    }
+
+    private static boolean contains(Span span, byte[] suffix) {
+        return !isBelow(suffix, span.from()) && isBelow(suffix, span.to());
+    }
+
+    private static boolean isBelow(byte[] suffix, byte[] other) {
+        return Arrays.compareUnsigned(suffix, other) < 0;
+    }
+}

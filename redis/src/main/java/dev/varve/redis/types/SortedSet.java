@@ -1,0 +1,187 @@
+package dev.varve.redis.types;
+
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.Rows.Row;
+import dev.varve.commands.operations.Rows.Visitor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A sorted set: two rows for each member. One is found by the name, and holds the score. The other one is sorted by the
+ * score, and holds the whole name if that is long. {@link ScoreOrder} reads the rows of the second kind.
+ */
+public final class SortedSet extends NamedCollection {
+
+    private static final byte[] EMPTY = {};
+
+    /** A removal collects so many members at a time. */
+    private static final int BATCH_ROWS = 1024;
+
+    private final ScoreOrder order;
+
+    public SortedSet(Rows rows) {
+        super(rows);
+        this.order = new ScoreOrder(rows);
+    }
+
+    @Override
+    public long size() {
+        return order.size();
+    }
+
+    /** Returns the score of a member, or null. */
+    public @Nullable Double score(byte[] name) {
+        byte[] stored = rows.get(Names.suffix(name));
+        return stored == null ? null : ByteBuffer.wrap(stored).getDouble();
+    }
+
+    /**
+     * Adds a member or changes its score. An equal score changes nothing.
+     *
+     * @param present what {@link #score(byte[])} returns for the member
+     * @param score not NaN
+     */
+    public void put(byte[] name, @Nullable Double present, double score) {
+        if (present != null && present == score) {
+            return;
+        }
+        byte[] suffix = Names.suffix(name);
+        byte[] shortened = Names.in(suffix);
+        byte[] stored = ByteBuffer.allocate(Double.BYTES).putDouble(score + 0.0).array();
+        byte[] value = Names.isLong(name) ? name : EMPTY;
+        byte[] key = ScoreKeys.of(score, shortened);
+        order.extendTo(key);
+        rows.add(key, value);
+        if (present == null) {
+            rows.add(suffix, stored);
+        } else {
+            rows.put(suffix, stored);
+            byte[] old = ScoreKeys.of(present, shortened);
+            rows.remove(old, value.length);
+            order.shrinkFrom(old, old);
+        }
+    }
+
+    @Override
+    public boolean remove(byte[] name) {
+        byte[] suffix = Names.suffix(name);
+        byte[] stored = rows.get(suffix);
+        if (stored == null) {
+            return false;
+        }
+        byte[] key = ScoreKeys.of(ByteBuffer.wrap(stored).getDouble(), Names.in(suffix));
+        rows.remove(suffix, Double.BYTES);
+        rows.remove(key, Names.isLong(name) ? name.length : 0);
+        order.shrinkFrom(key, key);
+        return true;
+    }
+
+    /** Removes the members of a range, and returns their number. */
+    public long remove(Range range) {
+        return remove(order.span(range), End.FIRST, Long.MAX_VALUE);
+    }
+
+    /** Removes so many members that exist, beginning at a rank that counts from one end. */
+    public void remove(End from, long rank, long count) {
+        remove(order.spanFrom(from, rank), from, count);
+    }
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Removed(byte[] suffix, byte[] key, int length) {}
+
+    private long remove(Span span, End from, long countMax) {
+        long count = 0;
+        while (count < countMax && size() > 0) {
+            long wanted = Math.min(BATCH_ROWS, countMax - count);
+            List<Removed> batch = new ArrayList<>();
+            order.visit(span, from, new Window(0, wanted, row -> {
+                byte[] name = name(row);
+                return batch.add(new Removed(Names.suffix(name), row.suffix(), Names.isLong(name) ? name.length : 0));
+            }));
+            for (Removed member : batch) {
+                rows.remove(member.suffix(), Double.BYTES);
+                rows.remove(member.key(), member.length());
+            }
+            count += batch.size();
+            if (!batch.isEmpty()) {
+                List<Removed> ascending = from == End.FIRST ? batch : batch.reversed();
+                order.shrinkFrom(ascending.getFirst().key(), ascending.getLast().key());
+            }
+            if (batch.size() < wanted) {
+                break;
+            }
+            span = span.behind(from, batch.getLast().key());
+        }
+        return count;
+    }
+
+    /** Returns whether the head shows that a range has all members. */
+    public boolean isCoveredBy(Range range) {
+        return order.isCoveredBy(order.span(range));
+    }
+
+    /** Counts the members of a range. */
+    public long count(Range range) {
+        return order.count(order.span(range));
+    }
+
+    /** Returns the number of members below one that exists with this score. */
+    public long rank(byte[] name, double score) {
+        return order.rank(ScoreKeys.of(score, Names.shortened(name)));
+    }
+
+    /** Visits up to so many members of a range, beginning at one end, after skipping some. */
+    public void visit(Range range, End from, long skipped, long countMax, Visitor visitor) {
+        if (countMax > 0 && skipped < size()) {
+            order.visit(order.span(range), from, new Window(skipped, countMax, visitor));
+        }
+    }
+
+    /** Visits so many members that exist, beginning at a rank that counts from one end. */
+    public void visit(End from, long rank, long count, Visitor visitor) {
+        if (count > 0) {
+            order.visit(order.spanFrom(from, rank), from, new Window(0, count, visitor));
+        }
+    }
+
+    /** Visits the members in ascending order. */
+    @Override
+    public void forEach(Visitor visitor) {
+        visit(End.FIRST, 0, size(), visitor);
+    }
+
+    @Override
+    public byte[] from() {
+        return order.end(End.FIRST);
+    }
+
+    @Override
+    public byte[] to() {
+        return ScoreKeys.successor(order.end(End.LAST));
+    }
+
+    @Override
+    public byte[] name(Row row) {
+        if (ScoreKeys.is(row.suffix())) {
+            return nameOf(row);
+        }
+        byte[] shortened = Names.in(row.suffix());
+        return Names.isLong(shortened)
+                ? row(ScoreKeys.of(score(row), shortened)).value()
+                : shortened;
+    }
+
+    /** Returns the member that a row between {@link #from} and {@link #to} stands for. */
+    public static byte[] nameOf(Row row) {
+        return ScoreOrder.name(row);
+    }
+
+    /** Returns the score of the member that a visited row stands for. */
+    public static double score(Row row) {
+        return ScoreKeys.is(row.suffix())
+                ? ScoreKeys.score(row.suffix())
+                : ByteBuffer.wrap(row.value()).getDouble();
+    }
+}
