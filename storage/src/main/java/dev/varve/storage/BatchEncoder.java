@@ -32,15 +32,21 @@ final class BatchEncoder {
     /** @throws StoreException if the batch is empty or over a limit */
     FrameEncoder encode(WriteBatch batch) {
         List<Mutation> mutations = batch.mutations();
-        if (mutations.isEmpty()) {
+        if (batch.isEmpty()) {
             throw new StoreException(Kind.INVALID_ARGUMENT, "the batch is empty; add at least one change");
         }
-        long bytes = 0;
+        CollectionChanges collections = batch.collections();
+        int more = collections == null ? 0 : collections.size();
+        long bytes = collections == null ? 0 : collections.sizeBytes();
         for (Mutation mutation : mutations) {
-            bytes += check(mutation);
+            bytes += check(mutation, CollectionChanges.isHead(batch, mutation));
         }
-        if (mutations.size() > 1) {
-            limit("the batch of " + mutations.size() + " changes", bytes, options.maxBatchBytes(), "maxBatchBytes");
+        if (mutations.size() > 1 || more > 0) {
+            limit(
+                    "the batch of " + (mutations.size() + more) + " changes",
+                    bytes,
+                    options.maxBatchBytes(),
+                    "maxBatchBytes");
         }
         List<Mutation> effective = mutations.size() == 1 ? mutations : effective(mutations);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
@@ -48,11 +54,15 @@ final class BatchEncoder {
         for (Mutation mutation : effective) {
             switch (mutation) {
                 case Mutation.OfValue put ->
-                    frames.add(FrameKind.PUT, first, Frames.USER, put.key(), put.value(), put.deadlineMicros());
+                    frames.put(
+                            first, put.key(), put.value(), put.deadlineMicros(), CollectionChanges.isHead(batch, put));
                 case Mutation.Delete delete -> frames.add(FrameKind.DELETE, first, Frames.USER, delete.key(), NOTHING);
                 case Mutation.DeleteRange delete -> add(frames, first, delete.range());
             }
             first = false;
+        }
+        if (collections != null) {
+            collections.addTo(frames);
         }
         return frames;
     }
@@ -71,7 +81,7 @@ final class BatchEncoder {
     }
 
     /** Checks one change and returns the bytes of its frame. */
-    private long check(Mutation mutation) {
+    private long check(Mutation mutation, boolean isHead) {
         return StoreOptions.CHANGE_BYTES
                 + switch (mutation) {
                     case Mutation.OfValue put -> {
@@ -79,7 +89,11 @@ final class BatchEncoder {
                         if (put.deadlineMicros() != 0) {
                             checkExpiring(put.key());
                         }
-                        limit("the value", put.value().length, options.maxValueBytes(), "maxValueBytes");
+                        if (isHead) { // A head is no value of a client, and may be larger than a small limit for these.
+                            limit("the head", put.value().length, options.maxBatchBytes(), "maxBatchBytes");
+                        } else {
+                            limit("the value", put.value().length, options.maxValueBytes(), "maxValueBytes");
+                        }
                         yield keyBytes + put.value().length;
                     }
                     case Mutation.Delete delete -> checkKey(delete.key());

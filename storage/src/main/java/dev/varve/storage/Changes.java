@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Follows the changes of a store: one client write after the other, in the order of their revisions. Reads them from
@@ -23,23 +24,27 @@ public final class Changes implements AutoCloseable {
     private final AppliedWrites writes;
     private final AppliedWrites.Reader reader;
     private final Predicate<byte[]> keys;
+    private final Predicate<byte[]> channels;
     private final Runnable openCheck;
     private final Function<IOException, StoreException> failure;
-    private List<Change> changes = List.of();
+    private List<Event> events = List.of();
 
     /**
      * @param keys accepts the keys whose changes are reported
+     * @param channels accepts the channels whose messages are reported
      * @param openCheck throws an exception if the store has been closed
      */
     Changes(
             AppliedWrites writes,
             long after,
             Predicate<byte[]> keys,
+            Predicate<byte[]> channels,
             Runnable openCheck,
             Function<IOException, StoreException> failure) {
         this.writes = writes;
         this.reader = writes.reader(after);
         this.keys = keys;
+        this.channels = channels;
         this.openCheck = openCheck;
         this.failure = failure;
     }
@@ -60,19 +65,14 @@ public final class Changes implements AutoCloseable {
      * reported. If it returns false, {@link #position} says how far it came.
      */
     public boolean next(int writesMax) {
-        List<Change> found = new ArrayList<>(1);
-        for (int passed = 0; found.isEmpty() && passed < writesMax; passed++) {
-            openCheck.run();
-            try {
-                if (!reader.next(frame -> add(frame, found))) {
-                    return false;
-                }
-            } catch (IOException e) {
-                throw failure.apply(e);
+        Found found = new Found();
+        for (int passed = 0; found.list.isEmpty() && passed < writesMax; passed++) {
+            if (!visitNext(found)) {
+                return false;
             }
         }
-        changes = found;
-        return !found.isEmpty();
+        events = found.list;
+        return !events.isEmpty();
     }
 
     /**
@@ -105,31 +105,95 @@ public final class Changes implements AutoCloseable {
         return reader.revision() < writes.revision();
     }
 
-    private void add(FrameCursor frame, List<Change> found) {
-        if (frame.keyspace() != Frames.USER) {
-            return;
-        }
-        if (frame.kind() == FrameKind.RANGE_DELETE) {
-            byte[] start = frame.key();
-            byte[] end = frame.value();
-            found.add(new Change.DeleteRange(
-                    new KeyRange(start.length == 0 ? null : start, end.length == 0 ? null : end)));
-            return;
-        }
-        byte[] key = frame.key();
-        if (!keys.test(key)) {
-            return;
-        }
-        if (frame.kind() == FrameKind.PUT) {
-            found.add(new Change.Put(key, frame.value()));
-        } else if (frame.kind() == FrameKind.DELETE) {
-            found.add((frame.flags() & Frames.EXPIRES) != 0 ? new Change.Expire(key) : new Change.Delete(key));
+    /**
+     * Moves to the next write, and shows all its changes and messages to a visitor, whatever keys were asked for. For
+     * the modules of the server. If reading fails, the next call may show a part of the write again.
+     *
+     * @return false if there is none yet
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public boolean visitNext(WriteVisitor visitor) {
+        openCheck.run();
+        try {
+            return reader.next(frame -> show(frame, visitor));
+        } catch (IOException e) {
+            throw failure.apply(e);
         }
     }
 
-    /** The changes of the current write, in their order. */
+    private static void show(FrameCursor frame, WriteVisitor visitor) {
+        if (frame.kind() == FrameKind.MESSAGE) {
+            visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, frame::value);
+        } else if (frame.keyspace() == Frames.USER) {
+            switch (frame.kind()) {
+                case FrameKind.PUT -> visitor.put(frame.key(), frame.hasAttributes(), frame::value);
+                case FrameKind.DELETE -> visitor.delete(frame.key(), frame.deadlineMicros() != 0);
+                case FrameKind.RANGE_DELETE ->
+                    visitor.deleteRange(new KeyRange(
+                            frame.keyLength() == 0 ? null : frame.key(),
+                            frame.valueLength() == 0 ? null : frame.value()));
+                default -> {} // Other frames change no key.
+            }
+        }
+    }
+
+    /** Collects the events of the accepted keys and channels. */
+    private final class Found implements WriteVisitor {
+
+        private final List<Event> list = new ArrayList<>(1);
+
+        @Override
+        public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
+            if (keys.test(key)) {
+                list.add(isHead ? new Event.Head(key, value.get()) : new Event.Plain(new Change.Put(key, value.get())));
+            }
+        }
+
+        @Override
+        public void delete(byte[] key, boolean expired) {
+            if (keys.test(key)) {
+                list.add(new Event.Plain(expired ? new Change.Expire(key) : new Change.Delete(key)));
+            }
+        }
+
+        @Override
+        public void deleteRange(KeyRange range) {
+            list.add(new Event.Plain(new Change.DeleteRange(range)));
+        }
+
+        @Override
+        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {
+            if (channels.test(channel)) {
+                list.add(new Event.Message(channel, message.get(), sharded));
+            }
+        }
+    }
+
+    /**
+     * The changes of the current write, in their order. A key that holds a collection afterwards is reported as
+     * deleted, since it has no value.
+     */
     public List<Change> changes() {
+        List<Change> changes = new ArrayList<>(events.size());
+        for (Event event : events) {
+            switch (event) {
+                case Event.Plain plain -> changes.add(plain.change());
+                case Event.Head head -> changes.add(new Change.Delete(head.key()));
+                case Event.Message _ -> {}
+            }
+        }
         return changes;
+    }
+
+    /**
+     * The changes and messages of the current write, in their order, for the modules of the server.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public List<Event> events() {
+        return events;
     }
 
     /**
@@ -155,7 +219,7 @@ public final class Changes implements AutoCloseable {
     /** Releases the memory until the next call. */
     public void pause() {
         reader.pause();
-        changes = List.of();
+        events = List.of();
     }
 
     @Override

@@ -23,6 +23,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe. Methods throw {@link StoreException}, and no other exception, for errors at run time. Virtual threads
  * may call blocking methods.
+ *
+ * <p>A store that a server has written may have keys that hold collections of Redis clients. Such a key has a revision
+ * and can be replaced or deleted, but has no value. Reading its value throws an exception that
+ * {@linkplain StoreException#isWrongType says so}. Cursors leave it out, and {@link Changes} reports it as deleted.
  */
 // Some types are exported to the modules of the server and to tests only. Error Prone does not know @hidden on methods.
 @SuppressWarnings({"exports", "InvalidBlockTag"})
@@ -339,7 +343,7 @@ public class Store implements AutoCloseable {
 
     /** Like {@link #changes(long)}, for the keys that a predicate accepts. All deleted ranges are reported. */
     public Changes changes(long after, Predicate<byte[]> keys) {
-        return reader.changes(after, keys);
+        return reader.changes(after, keys, channel -> false);
     }
 
     // ---------------------------------------------------------------------------------------------------- the rest

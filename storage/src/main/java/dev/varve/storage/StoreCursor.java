@@ -7,15 +7,22 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A cursor over a {@link RangeReader}. */
-final class StoreCursor implements Cursor {
+final class StoreCursor implements StoredCursor {
 
     private final RangeReader reader;
+    private final Function<RangeItem, byte[]> values;
     private final Runnable openCheck;
     private final Function<IOException, StoreException> failure;
     private @Nullable RangeItem current;
 
-    StoreCursor(RangeReader reader, Runnable openCheck, Function<IOException, StoreException> failure) {
+    /** @param values returns the value of an item, also if the reader has not fetched it */
+    StoreCursor(
+            RangeReader reader,
+            Function<RangeItem, byte[]> values,
+            Runnable openCheck,
+            Function<IOException, StoreException> failure) {
         this.reader = reader;
+        this.values = values;
         this.openCheck = openCheck;
         this.failure = failure;
     }
@@ -59,7 +66,17 @@ final class StoreCursor implements Cursor {
 
     @Override
     public byte[] value() {
-        return current().value();
+        return values.apply(current());
+    }
+
+    @Override
+    public int valueLength() {
+        return current().entry().valueLength();
+    }
+
+    @Override
+    public boolean isHead() {
+        return current().entry().attributes();
     }
 
     @Override

@@ -69,6 +69,8 @@ public sealed class StoreException extends RuntimeException permits CompactedExc
         IO
     }
 
+    private static final String WRONG_TYPE = "wrong-type: ";
+
     private final Kind kind;
     private final String message;
 
@@ -80,6 +82,16 @@ public sealed class StoreException extends RuntimeException permits CompactedExc
         super(message, cause);
         this.kind = kind;
         this.message = message;
+    }
+
+    /** Creates the error for a request that needs a value, of a key that holds a collection. */
+    public static StoreException wrongType(String message) {
+        return new StoreException(Kind.INVALID_ARGUMENT, WRONG_TYPE + message);
+    }
+
+    /** True if the request needs a value, and its key holds a collection that a Redis client has created. */
+    public boolean isWrongType() {
+        return kind == Kind.INVALID_ARGUMENT && message.startsWith(WRONG_TYPE);
     }
 
     @Override

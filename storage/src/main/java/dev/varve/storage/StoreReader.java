@@ -10,6 +10,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -29,18 +30,34 @@ public final class StoreReader {
     static final long NOW = Long.MAX_VALUE;
 
     /** Hides no key. */
-    static final Expired NONE = (key, deadlineMicros, revision) -> false;
+    static final Expired NONE = new Expired() {
+        @Override
+        public boolean test(byte[] key, long deadlineMicros, long revision) {
+            return false;
+        }
+
+        @Override
+        public Boolean testResident(byte[] key, long deadlineMicros, long revision) {
+            return false;
+        }
+    };
 
     /** Tells whether a key with a deadline has expired as of a registered revision. May read the disk. */
     @FunctionalInterface
     public interface Expired {
         boolean test(byte[] key, long deadlineMicros, long revision);
+
+        /** Like {@link #test}, but returns null instead of waiting for the disk. */
+        default @Nullable Boolean testResident(byte[] key, long deadlineMicros, long revision) {
+            return null;
+        }
     }
 
     private final Path directory;
     private final StateMachine state;
     private final StoreCounters counters;
     private final AtomicBoolean closed;
+    private final StoredKeys newest = new StoredKeyReader(this, null);
 
     /** @param closed true as soon as the store is being closed */
     StoreReader(Path directory, StateMachine state, StoreCounters counters, AtomicBoolean closed) {
@@ -56,6 +73,45 @@ public final class StoreReader {
         }
     }
 
+    /** Reads keys of every type and rows, as of now. Hides no key that has expired. */
+    public StoredKeys newest() {
+        return newest;
+    }
+
+    /** See {@link StoredKeys}. */
+    @Nullable
+    Stored read(int keyspace, byte[] key, long revision, boolean resident, Predicate<IndexEntry> wantsValue) {
+        requireOpen();
+        IndexEntry entry;
+        try {
+            entry = state.read(keyspace, key, revision, resident, wantsValue);
+        } catch (IOException e) {
+            throw failure(e);
+        }
+        if (entry != null && entry.isCold()) {
+            return Stored.COLD;
+        }
+        boolean wanted = entry != null && wantsValue.test(entry);
+        if (keyspace == Frames.USER && (wanted || entry == null)) {
+            counters.read();
+        }
+        return entry == null
+                ? null
+                : new Stored(
+                        entry.revision(),
+                        entry.deadlineMicros(),
+                        entry.attributes(),
+                        entry.valueLength(),
+                        wanted ? entry.value() : null);
+    }
+
+    private static void requireString(boolean isHead) {
+        if (isHead) {
+            throw StoreException.wrongType(
+                    "the key holds a collection, which has no single value; read it with a Redis client");
+        }
+    }
+
     /** The entry of a key, or null if there is none. */
     @Nullable
     Entry entry(byte[] key, long revision, Expired expired) {
@@ -64,9 +120,11 @@ public final class StoreReader {
         counters.read();
         try {
             StateMachine.Found found = state.get(Frames.USER, key, revision, false);
-            return found == null || (found.deadlineMicros() != 0 && expired.test(key, found.deadlineMicros(), revision))
-                    ? null
-                    : new Entry(key, found.value(), found.revision());
+            if (found == null || (found.deadlineMicros() != 0 && expired.test(key, found.deadlineMicros(), revision))) {
+                return null;
+            }
+            requireString(found.attributes());
+            return new Entry(key, found.value(), found.revision());
         } catch (IOException e) {
             throw failure(e);
         }
@@ -86,6 +144,7 @@ public final class StoreReader {
                 return Lookup.COLD;
             }
             counters.read();
+            requireString(found != null && found.attributes());
             return found == null
                     ? Lookup.ABSENT
                     : new Lookup(
@@ -113,6 +172,7 @@ public final class StoreReader {
     /** The length in bytes of the value of a key, or 0 if there is no such key. */
     public int valueLength(byte[] key) {
         IndexEntry entry = indexEntry(key, false);
+        requireString(entry != null && entry.attributes());
         return entry == null ? 0 : entry.valueLength();
     }
 
@@ -138,31 +198,59 @@ public final class StoreReader {
     }
 
     /**
-     * Walks a range as of a registered revision.
+     * Walks the strings of a range as of a registered revision.
      *
      * @param withValues false to read no values
      */
     Cursor range(KeyRange range, Order order, long revision, boolean withValues, Expired expired) {
-        byte[] start = IndexKey.of(Frames.USER, range.start() == null ? new byte[0] : range.start());
-        byte[] end = range.end() == null ? IndexKey.endOf(Frames.USER) : IndexKey.of(Frames.USER, range.end());
-        boolean ascending = order == Order.ASCENDING;
-        RangeReader entries = withValues
-                ? state.range(start, end, ascending, revision)
-                : state.index(start, end, ascending, revision);
+        RangeReader entries = entries(Frames.USER, range, order, revision, withValues, expired);
+        return new StoreCursor(entries.withoutHeads(), RangeItem::value, this::requireOpen, this::failure);
+    }
+
+    /** Walks all keys or rows of a range as of a registered revision. */
+    StoredCursor walk(int keyspace, KeyRange range, Order order, long revision, boolean readAhead, Expired expired) {
+        RangeReader entries = entries(keyspace, range, order, revision, readAhead, expired);
         return new StoreCursor(
-                entries.skipping(item -> expired.test(item.key(), item.entry().deadlineMicros(), revision)),
+                keyspace == Frames.ROWS ? entries.startingSmall() : entries,
+                item -> item.isFetched() ? item.value() : value(keyspace, item.key(), revision),
                 this::requireOpen,
                 this::failure);
     }
 
+    private RangeReader entries(
+            int keyspace, KeyRange range, Order order, long revision, boolean withValues, Expired expired) {
+        byte[] start = IndexKey.of(keyspace, range.start() == null ? new byte[0] : range.start());
+        byte[] end = range.end() == null ? IndexKey.endOf(keyspace) : IndexKey.of(keyspace, range.end());
+        boolean ascending = order == Order.ASCENDING;
+        RangeReader entries = withValues
+                ? state.range(start, end, ascending, revision)
+                : state.index(start, end, ascending, revision);
+        return entries.skipping(item -> expired.test(item.key(), item.entry().deadlineMicros(), revision));
+    }
+
+    /** Reads the value of an entry that a cursor has found. It looks again, since the value may have moved. */
+    private byte[] value(int keyspace, byte[] key, long revision) {
+        requireOpen();
+        try {
+            return requireNonNull(state.get(keyspace, key, revision, false), "a key of a registered revision is gone")
+                    .value();
+        } catch (IOException e) {
+            throw failure(e);
+        }
+    }
+
     /** Registers the newest visible revision. Its reads hide the keys that have expired. */
     public Snapshot snapshot(Expired expired) {
+        return register(expired);
+    }
+
+    StoreSnapshot register(Expired expired) {
         requireOpen();
         return new StoreSnapshot(this, state.openSnapshot(), expired, state::releaseSnapshot);
     }
 
-    /** See {@link Store#changes}. */
-    Changes changes(long after, Predicate<byte[]> keys) {
+    /** Like {@link Store#changes}. The {@link Changes#events} also have the messages of the accepted channels. */
+    public Changes changes(long after, Predicate<byte[]> keys, Predicate<byte[]> channels) {
         requireOpen();
         long visible = state.visibleRevision();
         if (after < 0 || after > visible) {
@@ -171,7 +259,7 @@ public final class StoreReader {
                     "the changes cannot begin behind revision " + after + ", since the last one is " + visible);
         }
         AppliedWrites writes = state.writes();
-        Changes changes = new Changes(writes, after, keys, this::requireOpen, this::failure);
+        Changes changes = new Changes(writes, after, keys, channels, this::requireOpen, this::failure);
         try {
             long oldest = writes.oldest();
             if (after < oldest) {

@@ -1,7 +1,9 @@
 package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.index.IndexEntry;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** A registered revision of a store. */
@@ -55,6 +57,30 @@ final class StoreSnapshot implements Snapshot {
     public synchronized Cursor keys(KeyRange range, Order order) {
         check();
         return reader.range(range, order, revision, false, expired);
+    }
+
+    StoredKeys stored() {
+        return new StoredKeyReader(reader, this);
+    }
+
+    /** See {@link StoredKeys}. */
+    @Nullable
+    Stored read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
+        Stored found = reader.read(keyspace, key, revision, resident, wantsValue);
+        if (found != null && found.deadlineMicros() != 0) {
+            Boolean gone = resident
+                    ? expired.testResident(key, found.deadlineMicros(), revision)
+                    : Boolean.valueOf(expired.test(key, found.deadlineMicros(), revision));
+            found = gone == null ? Stored.COLD : gone ? null : found;
+        }
+        check();
+        return found;
+    }
+
+    /** See {@link StoredKeys}. */
+    synchronized StoredCursor walk(int keyspace, KeyRange range, Order order, boolean readAhead) {
+        check();
+        return reader.walk(keyspace, range, order, revision, readAhead, expired);
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.LogEntry;
@@ -97,13 +98,24 @@ public final class StoreWriter {
         if (failure != null) {
             throw failure;
         }
-        if (state.lacksSpace() && batch.mutations().stream().anyMatch(Mutation.OfValue.class::isInstance)) {
-            long bytes = batch.mutations().stream()
+        if (state.lacksSpace() && claim(batch) == SpaceClaim.DATA) {
+            CollectionChanges collections = batch.collections();
+            long bytes = collections == null ? 0 : collections.sizeBytes();
+            bytes += batch.mutations().stream()
                     .mapToLong(each ->
                             each instanceof Mutation.OfValue put ? put.key().length + (long) put.value().length : 0)
                     .sum();
             throw diskFull("the write has " + bytes + " bytes, and ");
         }
+    }
+
+    /** How much of the reserve for deletes a batch may use. */
+    public static SpaceClaim claim(WriteBatch batch) {
+        CollectionChanges collections = batch.collections();
+        boolean puts = batch.mutations().stream().anyMatch(Mutation.OfValue.class::isInstance);
+        return collections == null
+                ? SpaceClaim.of(puts, false)
+                : SpaceClaim.of(puts || collections.putsOrPublishes(), collections.shrinks());
     }
 
     /** Adds writes that the member of a group has applied to the figures of the store. */

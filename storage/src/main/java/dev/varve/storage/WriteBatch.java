@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes that a store makes atomically, under one revision. If several changes concern a key, the last one counts. For
@@ -15,6 +16,9 @@ import java.util.List;
 public final class WriteBatch {
 
     private final List<Mutation> mutations = new ArrayList<>();
+
+    /** What the server adds for collections and channels; null if there is nothing. */
+    private @Nullable CollectionChanges collections;
 
     /** Adds a put, which removes the deadline of the key. Does not copy the arrays. */
     public WriteBatch put(byte[] key, byte[] value) {
@@ -47,13 +51,15 @@ public final class WriteBatch {
      * range.
      */
     public WriteBatch deleteRange(KeyRange range) {
-        mutations.add(new Mutation.DeleteRange(range));
-        return this;
+        return add(new Mutation.DeleteRange(range));
     }
 
     /** Adds any mutation. */
     public WriteBatch add(Mutation mutation) {
         mutations.add(requireNonNull(mutation, "mutation"));
+        if (collections != null && mutation instanceof Mutation.DeleteRange delete) {
+            collections.keysDeleted(delete.range());
+        }
         return this;
     }
 
@@ -69,6 +75,15 @@ public final class WriteBatch {
 
     /** True if there are no changes. A store refuses an empty batch. */
     public boolean isEmpty() {
-        return mutations.isEmpty();
+        return mutations.isEmpty() && (collections == null || collections.isEmpty());
+    }
+
+    @Nullable
+    CollectionChanges collections() {
+        return collections;
+    }
+
+    void attach(CollectionChanges changes) {
+        collections = changes;
     }
 }

@@ -210,8 +210,14 @@ class GoldenFormatTest {
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
             TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
             byte[] red = bytes("red");
-            add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red, TIME_MICROS));
-            add(writer, "pear", new IndexEntry(EntryKind.POINTER, 4, LogPosition.of(0, 64), 300, 7, null, TIME_MICROS));
+            add(
+                    writer,
+                    "apple",
+                    new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red, TIME_MICROS, false));
+            add(
+                    writer,
+                    "pear",
+                    new IndexEntry(EntryKind.POINTER, 4, LogPosition.of(0, 64), 300, 7, null, TIME_MICROS, false));
             writer.finish();
         }
         GoldenFile.compare("format-table-deadlines.txt", tableDump(name));

@@ -57,12 +57,12 @@ class ReservationsTest {
     }
 
     @Test
-    void aLogWithAttributesIsRefused() {
+    void aLogWithAnUnknownFlagIsRefused() {
         try (Store store = open()) {
             store.put(KEY, KEY);
             FrameEncoder frames = new FrameEncoder(64).add(FrameKind.PUT, true, Frames.USER, KEY, KEY);
             ByteBuffer bytes = frames.payload();
-            bytes.put(5, (byte) (bytes.get(5) | Frames.ATTRIBUTES));
+            bytes.put(5, (byte) (bytes.get(5) | 32));
             bytes.putInt(0, Checksum.of(bytes, 4, bytes.limit() - 4));
             assertThat(write(store, frames)).isNotNull();
         }
@@ -87,7 +87,7 @@ class ReservationsTest {
             store.put(KEY, KEY);
             FrameEncoder rows = new FrameEncoder(64)
                     .add(FrameKind.PUT, true, Frames.SYSTEM, group, KEY)
-                    .add(FrameKind.PUT, false, 2, KEY, KEY)
+                    .add(FrameKind.PUT, false, 5, KEY, KEY)
                     .add(FrameKind.PUT, false, 65_535, KEY, KEY);
             assertThat(write(store, rows)).isNull();
             store.compact();
@@ -103,7 +103,7 @@ class ReservationsTest {
 
     private static void assertThatRowsAreThere(Store store, byte[] group) throws IOException {
         assertThat(value(store, Frames.SYSTEM, group)).isEqualTo(KEY);
-        assertThat(value(store, 2, KEY)).isEqualTo(KEY);
+        assertThat(value(store, 5, KEY)).isEqualTo(KEY);
         assertThat(value(store, 65_535, KEY)).isEqualTo(KEY);
         try (var cursor = store.range(KeyRange.all(), Order.ASCENDING)) {
             assertThat(cursor.next()).isTrue();

@@ -2,11 +2,12 @@ package dev.varve.replication.members;
 
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.RaftProposer;
-import dev.varve.storage.Mutation;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.StoreWriter;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.Segment;
@@ -23,7 +24,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps deletes possible when disks are full. The leader accepts a put only while its own disk and those of a majority
  * keep {@value #RESERVE_BYTES} bytes of log for deletes. Followers store the log in order, so a put that does not fit
- * on their disks would block every later delete.
+ * on their disks would block every later delete. Writes that remove members of collections may use half of the reserve.
  *
  * <p>Each node reports how much more log its disk can take, and behind which entry
  * ({@link PeerStatusTable.PeerStatus}). The leader subtracts what its own log has behind that entry, and the writes
@@ -174,13 +175,18 @@ public final class LogSpace implements RaftProposer.Admission {
             throw e.kind() == Kind.LOG_FAILED ? LeaderSequencer.notLeading() : e;
         }
         long after = admitted.addAndGet(logBytes);
-        if (after > limit && batch.mutations().stream().anyMatch(Mutation.OfValue.class::isInstance)) {
+        if (after > limit && exceeds(after - limit, StoreWriter.claim(batch))) {
             admitted.addAndGet(-logBytes);
             throw new StoreException(
                     Kind.DISK_FULL,
                     "the disks of too many nodes are full (" + scarce + "): nothing was written. Reads and deletes go"
                             + " on; free some space there, and writing resumes by itself");
         }
+    }
+
+    /** True if a write may not take the log this far into the reserve. */
+    private static boolean exceeds(long usedBytes, SpaceClaim claim) {
+        return claim != SpaceClaim.DELETES && usedBytes > RESERVE_BYTES - claim.keptOf(RESERVE_BYTES);
     }
 
     @Override

@@ -4,9 +4,11 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** Rebuilds the frame in which a value was logged. */
 public final class LoggedFrame {
@@ -21,17 +23,33 @@ public final class LoggedFrame {
      * @throws CorruptionException if the value is not the one that was logged
      */
     public static FrameCursor rebuild(byte[] indexKey, IndexEntry entry) throws IOException {
+        FrameCursor frame = find(indexKey, entry);
+        if (frame == null) {
+            throw new CorruptionException(
+                    "a value of another replica",
+                    0,
+                    "it is not the one that was logged with revision " + entry.revision());
+        }
+        return frame;
+    }
+
+    /** Like {@link #rebuild}, but returns null if the entry is not the one that was logged. */
+    public static @Nullable FrameCursor find(byte[] indexKey, IndexEntry entry) throws IOException {
+        int keyspace = IndexKey.keyspace(indexKey);
         byte[] key = IndexKey.key(indexKey, indexKey.length);
         byte[] value = entry.value() == null ? new byte[0] : entry.value();
         for (boolean first : new boolean[] {true, false}) {
-            FrameCursor frame = FrameCursor.trusted(new FrameEncoder(key.length + 64)
-                    .add(FrameKind.PUT, first, IndexKey.keyspace(indexKey), key, value, entry.deadlineMicros())
-                    .payload());
+            FrameEncoder frames = new FrameEncoder(key.length + 64);
+            if (keyspace == Frames.USER) {
+                frames.put(first, key, value, entry.deadlineMicros(), entry.attributes());
+            } else {
+                frames.add(FrameKind.PUT, first, keyspace, key, value, entry.deadlineMicros());
+            }
+            FrameCursor frame = FrameCursor.trusted(frames.payload());
             if (frame.next() && frame.plainChecksum() == entry.checksum()) {
                 return frame;
             }
         }
-        throw new CorruptionException(
-                "a value of another replica", 0, "it is not the one that was logged with revision " + entry.revision());
+        return null;
     }
 }

@@ -46,6 +46,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -212,7 +213,7 @@ public final class StateMachine implements Closeable {
     }
 
     /**
-     * Called before a change in the system keyspace or a deadline is applied. Writes a raised level to the manifest
+     * Called before a frame is applied that is no plain change of a user's key. Writes a raised level to the manifest
      * first. So a version that cannot read what follows refuses the store. A cluster has raised its level before it
      * sets a deadline, but an embedded store has not.
      */
@@ -255,10 +256,11 @@ public final class StateMachine implements Closeable {
      * @param value the value
      * @param revision the revision of the write that set it
      * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
+     * @param attributes true if the value starts with attributes
      */
-    public record Found(byte[] value, long revision, long deadlineMicros) {
+    public record Found(byte[] value, long revision, long deadlineMicros, boolean attributes) {
         /** Stands for "the answer needs the device". */
-        public static final Found COLD = new Found(new byte[0], -1, 0);
+        public static final Found COLD = new Found(new byte[0], -1, 0, false);
 
         /** True for {@link #COLD}. */
         public boolean isCold() {
@@ -275,7 +277,25 @@ public final class StateMachine implements Closeable {
      * @throws SnapshotExpiredException if the store has given up the registered revision
      */
     public @Nullable Found get(int keyspace, byte[] key, long maxRevision, boolean resident) throws IOException {
-        return visible.get(keyspace, key, maxRevision, resident);
+        IndexEntry entry = read(keyspace, key, maxRevision, resident, any -> true);
+        if (entry == null) {
+            return null;
+        }
+        byte[] value = entry.value();
+        return value == null
+                ? Found.COLD
+                : new Found(value, entry.revision(), entry.deadlineMicros(), entry.attributes());
+    }
+
+    /**
+     * Like {@link #get}, but returns the entry of the index, and reads its value only if that is wanted.
+     *
+     * @return null if there is no such key; {@link IndexEntry#COLD} if {@code resident} is set and the device is needed
+     */
+    public @Nullable IndexEntry read(
+            int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
+            throws IOException {
+        return visible.read(keyspace, key, maxRevision, resident, wantsValue);
     }
 
     /**
@@ -285,7 +305,7 @@ public final class StateMachine implements Closeable {
      * @return null if there is no such key; {@link IndexEntry#COLD} if {@code resident} is set and the device is needed
      */
     public @Nullable IndexEntry entry(int keyspace, byte[] key, boolean resident) throws IOException {
-        return visible.entry(keyspace, key, resident);
+        return read(keyspace, key, Long.MAX_VALUE, resident, any -> false);
     }
 
     /** The deadlines that have become visible. */

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,14 +86,16 @@ final class VisibleState implements Closeable {
         return revision;
     }
 
-    /** See {@link StateMachine#get}. */
-    StateMachine.@Nullable Found get(int keyspace, byte[] key, long maxRevision, boolean resident) throws IOException {
+    /** See {@link StateMachine#read}. */
+    @Nullable
+    IndexEntry read(int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
+            throws IOException {
         byte[] indexKey = IndexKey.of(keyspace, key);
         Version version = versions.acquire();
         long visible = revision;
         if (!version.equals(versions.current())) { // What is visible by now may be in the next version only.
             versions.release(version);
-            return get(keyspace, key, maxRevision, resident);
+            return read(keyspace, key, maxRevision, resident, wantsValue);
         }
         try {
             IndexEntry entry = find(version, indexKey, Math.min(maxRevision, visible), resident);
@@ -102,29 +105,17 @@ final class VisibleState implements Closeable {
             if (entry == null || entry.isTombstone()) {
                 return null;
             }
-            byte[] value = entry.isCold() || (resident && entry.valueLength() > RESIDENT_BYTES_MAX)
-                    ? null
-                    : values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
-            return value == null
-                    ? StateMachine.Found.COLD
-                    : new StateMachine.Found(value, entry.revision(), entry.deadlineMicros());
-        } finally {
-            versions.release(version);
-        }
-    }
-
-    /** See {@link StateMachine#entry}. */
-    @Nullable
-    IndexEntry entry(int keyspace, byte[] key, boolean resident) throws IOException {
-        Version version = versions.acquire();
-        long visible = revision;
-        if (!version.equals(versions.current())) { // As above.
-            versions.release(version);
-            return entry(keyspace, key, resident);
-        }
-        try {
-            IndexEntry entry = find(version, IndexKey.of(keyspace, key), visible, resident);
-            return entry == null || entry.isTombstone() ? null : entry;
+            if (entry.isCold() || !wantsValue.test(entry)) {
+                return entry;
+            }
+            if (resident && entry.valueLength() > RESIDENT_BYTES_MAX) {
+                return IndexEntry.COLD;
+            }
+            if (entry.value() != null) {
+                return entry;
+            }
+            byte[] value = values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
+            return value == null ? IndexEntry.COLD : entry.withValue(value);
         } finally {
             versions.release(version);
         }

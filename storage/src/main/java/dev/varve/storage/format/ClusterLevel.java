@@ -34,7 +34,7 @@ public final class ClusterLevel {
     public static final int REDIS = 5;
 
     /** The highest level that this version can read. */
-    public static final int HIGHEST = EXPIRY;
+    public static final int HIGHEST = REDIS;
 
     private static final byte KIND = 5;
 
@@ -45,7 +45,7 @@ public final class ClusterLevel {
         return switch (level) {
             case 0 -> "0.1.0";
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
-            case EXPIRY -> "0.3.0";
+            case EXPIRY, REDIS -> "0.3.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
@@ -73,6 +73,9 @@ public final class ClusterLevel {
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
+        if (frame.hasAttributes() || frame.keyspace() == Frames.ROWS || frame.kind() == FrameKind.MESSAGE) {
+            return REDIS;
+        }
         return frame.deadlineMicros() == 0 ? setBy(frame) : DEADLINES;
     }
 

@@ -104,7 +104,8 @@ public final class FrameCursor {
         boolean expires = (flags() & Frames.EXPIRES) != 0;
         if (FrameKind.isUnsupported(kind())
                 || Frames.areUnsupported(flags(), supportedFlags)
-                || (expires && kind() != FrameKind.PUT && kind() != FrameKind.DELETE)) {
+                || (expires && kind() != FrameKind.PUT && kind() != FrameKind.DELETE)
+                || (hasAttributes() && kind() != FrameKind.PUT)) {
             throw new UnsupportedVersionException(source() + " needs a newer Varve: the frame at offset " + (base + at)
                     + " has kind " + Byte.toUnsignedInt(kind()) + " and flags " + flags());
         }
@@ -151,6 +152,11 @@ public final class FrameCursor {
     /** True if this is the first frame of a client write. */
     public boolean first() {
         return (flags() & Frames.FIRST) != 0;
+    }
+
+    /** True if the value starts with attributes. */
+    public boolean hasAttributes() {
+        return (flags() & Frames.ATTRIBUTES) != 0;
     }
 
     /** The keyspace. */

@@ -22,6 +22,7 @@ public final class FrameEncoder {
     private int frames;
     private int writes;
     private boolean addsData;
+    private boolean shrinks;
 
     /** @param expectedBytes initial capacity; it grows as needed */
     public FrameEncoder(int expectedBytes) {
@@ -51,6 +52,19 @@ public final class FrameEncoder {
      *     added
      */
     public FrameEncoder add(byte kind, boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros) {
+        return add(kind, first ? Frames.FIRST : 0, keyspace, key, value, deadlineMicros);
+    }
+
+    /**
+     * Adds a put of a user's key whose value may start with attributes: see {@link #add(byte, boolean, int, byte[],
+     * byte[], long)}.
+     */
+    public FrameEncoder put(boolean first, byte[] key, byte[] value, long deadlineMicros, boolean attributes) {
+        int marks = (first ? Frames.FIRST : 0) | (attributes ? Frames.ATTRIBUTES : 0);
+        return add(FrameKind.PUT, marks, Frames.USER, key, value, deadlineMicros);
+    }
+
+    private FrameEncoder add(byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros) {
         if (keyspace < 0 || keyspace > U16_MAX) {
             throw new IllegalArgumentException(
                     "a frame's keyspace is " + keyspace + ", 0 to " + U16_MAX + " are possible");
@@ -63,15 +77,15 @@ public final class FrameEncoder {
             throw new IllegalArgumentException("the deadline " + deadlineMicros + " is before 1970");
         }
         int at = bytes.position();
-        int flags = Frames.withDeadline(first ? Frames.FIRST : 0, deadlineMicros);
+        int flags = Frames.withDeadline(marks, deadlineMicros);
         int length = Math.addExact(Frames.HEADER_BYTES + Frames.extraBytes(flags) + key.length, value.length);
         reserve(length);
         if (frames == offsets.length) {
             offsets = Arrays.copyOf(offsets, frames * 4);
         }
         offsets[frames++] = at;
-        writes += first ? 1 : 0;
-        addsData |= kind == FrameKind.PUT && keyspace == Frames.USER;
+        writes += marks & Frames.FIRST;
+        addsData |= (kind == FrameKind.PUT && keyspace != Frames.SYSTEM) || kind == FrameKind.MESSAGE;
         bytes.putInt(0)
                 .put(kind)
                 .put((byte) flags)
@@ -121,8 +135,13 @@ public final class FrameEncoder {
         return writes;
     }
 
-    /** True if a frame puts user data, which makes the store larger. */
-    public boolean addsData() {
-        return addsData;
+    /** Marks the frames as a write that removes members of collections and adds none. */
+    public void markShrinking() {
+        shrinks = true;
+    }
+
+    /** How much of the reserve for deletes the frames may use. Keys of users, rows and messages count as data. */
+    public SpaceClaim claim() {
+        return SpaceClaim.of(addsData, shrinks);
     }
 }

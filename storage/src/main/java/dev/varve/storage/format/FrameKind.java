@@ -14,7 +14,7 @@ public final class FrameKind {
     /**
      * Deletes all keys of the frame's keyspace from its key (inclusive) to its value (exclusive; empty means no upper
      * bound). Keys that earlier client writes set are deleted. Keys that the same client write sets stay. Deletes
-     * nothing if the key is not less than the value.
+     * nothing if the key is not less than the value. In the keyspace of users it also deletes the rows of these keys.
      */
     public static final byte RANGE_DELETE = (byte) 0x83;
     /** A part of a value that is too large for one record. The key is the chunk's id. Reserved. */
@@ -23,6 +23,8 @@ public final class FrameKind {
     public static final byte OPAQUE = (byte) 0x85;
     /** The request id of the client write that starts here. The key is the id, the value its fingerprint. Reserved. */
     public static final byte REQUEST = 0x06;
+    /** A published message. The key is the channel, the value the message. The index skips it. */
+    public static final byte MESSAGE = 0x07;
 
     private FrameKind() {}
 

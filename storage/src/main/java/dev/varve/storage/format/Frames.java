@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  *  4  u8   kind: see {@link FrameKind}
  *  5  u8   flags: 1 first frame of a client write, 2 deadline present, 4 and 8 codec (0 none, 1 LZ4, 2 zstd),
  *              16 attributes present
- *  6  u16  keyspace: 0 user data, 1 to 15 system data, of which 1 is used; from 16 on reserved for namespaces
+ *  6  u16  keyspace: 0 user data, 1 system data, 2 rows, 3 and 4 channels; the others are reserved
  *  8  u16  length of the key
  * 10  u32  length of the value as stored
  * 14 [u64] deadline in microseconds of cluster time, if flag 2: of a put, when the key ends; of a delete, the deadline
@@ -32,21 +32,27 @@ public final class Frames {
     public static final int EXPIRES = 2;
     /** Mask of the codec. */
     public static final int CODEC_MASK = 12;
-    /** Flag: attributes precede the value. Reserved: no version writes them, and this one refuses them. */
+    /** Flag of a put: the value starts with attributes. Such a value is the head of a collection. */
     public static final int ATTRIBUTES = 16;
     /** Position of the codec's lowest bit in the flags. */
     static final int CODEC_SHIFT = 2;
     /** The codec bits of a value that is not compressed. */
     public static final int NO_CODEC = 0;
     /** The flags that a frame of the log may have. A frame with another flag is refused. */
-    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES;
+    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES | ATTRIBUTES;
     /** The flags that a frame of a value segment may have. */
-    public static final int STORED_FLAGS = FIRST | EXPIRES | CODEC_MASK;
+    public static final int STORED_FLAGS = SUPPORTED_FLAGS | CODEC_MASK;
 
     /** The keyspace of user data. */
     public static final int USER = 0;
     /** The keyspace of system data. */
     public static final int SYSTEM = 1;
+    /** The keyspace of the rows of collections: see {@link RowKeys}. */
+    public static final int ROWS = 2;
+    /** The keyspace of a message to a channel. */
+    public static final int CHANNELS = 3;
+    /** The keyspace of a message to a sharded channel. */
+    public static final int SHARDED_CHANNELS = 4;
 
     private Frames() {}
 

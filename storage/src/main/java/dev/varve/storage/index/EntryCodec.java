@@ -1,7 +1,6 @@
 package dev.varve.storage.index;
 
 import dev.varve.storage.format.Frames;
-import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.format.VarInt;
 import dev.varve.storage.log.LogPosition;
 import java.nio.ByteBuffer;
@@ -21,7 +20,7 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Flags have the same bits as in frames. A pointer has the codec of the stored value. Pointers and inline values may
- * have a deadline. Flag 16 is reserved for attributes. The segment is a number in the table's dictionary. The checksum
+ * have a deadline and attributes. The segment is a number in the table's dictionary. The checksum
  * is the plain checksum of the frame as it was logged, before any compression.
  */
 final class EntryCodec {
@@ -68,19 +67,16 @@ final class EntryCodec {
      *
      * @param segments the numbers of segments in this process, by their number in the dictionary
      * @throws IllegalArgumentException or {@link java.nio.BufferUnderflowException} if the payload is malformed
-     * @throws UnsupportedVersionException if a newer version wrote it
      */
-    static IndexEntry get(ByteBuffer payload, int[] segments) throws UnsupportedVersionException {
+    static IndexEntry get(ByteBuffer payload, int[] segments) {
         byte kind = payload.get();
         int flags = payload.get();
-        if ((flags & Frames.ATTRIBUTES) != 0) {
-            throw new UnsupportedVersionException("a table needs a newer Varve: an entry has attributes");
-        }
         if (Frames.areUnsupported(flags, EntryKind.flags(kind))) {
             throw new IllegalArgumentException("unknown flags");
         }
         long revision = VarInt.get(payload);
         long deadline = deadline(payload, flags);
+        boolean attributes = (flags & Frames.ATTRIBUTES) != 0;
         return switch (kind) {
             case EntryKind.POINTER -> {
                 int segment = VarInt.getInt(payload, segments.length - 1);
@@ -90,13 +86,14 @@ final class EntryCodec {
                 byte codec = (byte) (flags & Frames.CODEC_MASK);
                 int stored = codec == Frames.NO_CODEC ? length : VarInt.getInt(payload, length);
                 long position = LogPosition.of(segments[segment], offset);
-                yield new IndexEntry(kind, revision, position, length, checksum, null, codec, stored, deadline);
+                yield new IndexEntry(
+                        kind, revision, position, length, checksum, null, codec, stored, deadline, attributes);
             }
             case EntryKind.INLINE -> {
                 int checksum = payload.getInt();
                 byte[] value = new byte[payload.remaining()];
                 payload.get(value);
-                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline);
+                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline, attributes);
             }
             case EntryKind.TOMBSTONE -> new IndexEntry(kind, revision, 0, 0, 0, null);
             default -> throw new IllegalArgumentException("unknown kind " + kind);

@@ -11,10 +11,11 @@ import org.jspecify.annotations.Nullable;
  * @param position the {@link dev.varve.storage.log.LogPosition} of its frame; 0 for a tombstone
  * @param valueLength length of the value in bytes
  * @param checksum the plain checksum of its frame as it was logged, equal on all replicas; 0 for a tombstone
- * @param value the value, if it is inline
+ * @param value the value, if it is inline or has been read
  * @param codec the codec of the stored value: see {@link Frames}
  * @param storedLength length of the stored value; equal to {@code valueLength} if it is not compressed
  * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
+ * @param attributes true if the value starts with attributes
  */
 public record IndexEntry(
         byte kind,
@@ -25,14 +26,15 @@ public record IndexEntry(
         byte @Nullable [] value,
         byte codec,
         int storedLength,
-        long deadlineMicros) {
+        long deadlineMicros,
+        boolean attributes) {
 
     /** The result of a lookup in memory that would have to read from the device. */
     public static final IndexEntry COLD = new IndexEntry((byte) 0, 0, 0, 0, 0, null);
 
     /** Creates an entry of a key without a deadline, whose value is not compressed. */
     public IndexEntry(byte kind, long revision, long position, int valueLength, int checksum, byte @Nullable [] value) {
-        this(kind, revision, position, valueLength, checksum, value, 0);
+        this(kind, revision, position, valueLength, checksum, value, 0, false);
     }
 
     /** Creates an entry whose value is not compressed. */
@@ -43,7 +45,8 @@ public record IndexEntry(
             int valueLength,
             int checksum,
             byte @Nullable [] value,
-            long deadlineMicros) {
+            long deadlineMicros,
+            boolean attributes) {
         this(
                 kind,
                 revision,
@@ -53,7 +56,8 @@ public record IndexEntry(
                 value,
                 (byte) Frames.NO_CODEC,
                 valueLength,
-                deadlineMicros);
+                deadlineMicros,
+                attributes);
     }
 
     /** This version of the key as a pointer to a frame at a new position. */
@@ -67,12 +71,19 @@ public record IndexEntry(
                 null,
                 (byte) newCodec,
                 newStoredLength,
-                deadlineMicros);
+                deadlineMicros,
+                attributes);
+    }
+
+    /** This entry with the value that it points to. */
+    public IndexEntry withValue(byte[] read) {
+        return new IndexEntry(
+                kind, revision, position, valueLength, checksum, read, codec, storedLength, deadlineMicros, attributes);
     }
 
     /** The flags in the table, and of the frame except {@link Frames#FIRST}. */
     public int flags() {
-        return Frames.withDeadline(codec, deadlineMicros);
+        return Frames.withDeadline(attributes ? codec | Frames.ATTRIBUTES : codec, deadlineMicros);
     }
 
     /**

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * 32  u32  plain checksum of the frame
  * 36  u8   kind
  * 37  u8   how many links there are
- * 38  u8   flags: 2 if the key has a deadline; 1 byte not used
+ * 38  u8   flags: 2 if the key has a deadline, 16 if the value has attributes; 1 byte not used
  * 40       index key, inline value, u64 deadline if flag 2
  * </pre>
  *
@@ -127,6 +127,7 @@ public final class Memtable {
     private volatile long usedBytes;
     private volatile RangeTombstones rangeTombstones = RangeTombstones.NONE;
     private long rangeKeyBytes;
+    private volatile boolean slow;
 
     /**
      * Creates an empty memtable.
@@ -219,6 +220,7 @@ public final class Memtable {
      * @param indexKey key of the entry, from index 0 to {@code keyLength}
      * @param value a buffer with the value, or null if the memtable need not hold the value
      * @param deadlineMicros the deadline of the key, or 0
+     * @param attributes true if the value starts with attributes
      * @return false if the memory does not suffice; then nothing was changed
      */
     public boolean add(
@@ -231,11 +233,12 @@ public final class Memtable {
             int valueLength,
             @Nullable ByteBuffer value,
             int valueOffset,
-            long deadlineMicros) {
+            long deadlineMicros,
+            boolean attributes) {
         int inline = value == null ? 0 : valueLength;
         int height = randomHeight();
         long at = ((used + 7) & ~7L) + 8L * height;
-        int flags = Frames.withDeadline(0, deadlineMicros);
+        int flags = Frames.withDeadline(attributes ? Frames.ATTRIBUTES : 0, deadlineMicros);
         long size = KEY + (long) keyLength + inline + Frames.extraBytes(flags);
         if (at + size > memory.byteSize()) {
             return false;
@@ -530,6 +533,7 @@ public final class Memtable {
         byte kind = memory.get(BYTE, at + KIND);
         int valueLength = memory.get(INT, at + VALUE_LENGTH);
         long end = at + KEY + memory.get(INT, at + KEY_LENGTH);
+        int flags = memory.get(BYTE, at + FLAGS);
         byte[] value = null;
         if (kind == EntryKind.INLINE) {
             value = new byte[valueLength];
@@ -543,7 +547,18 @@ public final class Memtable {
                 valueLength,
                 memory.get(INT, at + CHECKSUM),
                 value,
-                memory.get(BYTE, at + FLAGS) == 0 ? 0 : memory.get(DEADLINE, end));
+                (flags & Frames.EXPIRES) == 0 ? 0 : memory.get(DEADLINE, end),
+                (flags & Frames.ATTRIBUTES) != 0);
+    }
+
+    /** Notes that a cursor had to pass many deleted entries, which a flush could replace by a range tombstone. */
+    public void markSlow() {
+        slow = true;
+    }
+
+    /** See {@link #markSlow}. */
+    public boolean isSlow() {
+        return slow;
     }
 
     /** The number of entries. */

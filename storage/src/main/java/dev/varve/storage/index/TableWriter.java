@@ -5,6 +5,7 @@ import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.VarInt;
@@ -52,6 +53,11 @@ public final class TableWriter {
      */
     static final int GROUP_BLOCKS = 16;
 
+    /** The versions of the format that brought deadlines and attributes. */
+    private static final int DEADLINES_VERSION = 3;
+
+    private static final int ATTRIBUTES_VERSION = 4;
+
     private static final int BUFFER_BYTES = 256 << 10;
 
     private final StoreFile file;
@@ -81,8 +87,8 @@ public final class TableWriter {
     private long maxRevision;
     private long lastRevision;
 
-    /** True if a key has a deadline, which only readers of the newest version of the format understand. */
-    private boolean hasDeadlines;
+    /** The flags of all entries together. Older readers do not understand deadlines or attributes. */
+    private int flags;
 
     /** A segment that the table points to. */
     private static final class Referenced {
@@ -161,7 +167,7 @@ public final class TableWriter {
         }
         entries++;
         lastRevision = entry.revision();
-        hasDeadlines |= entry.deadlineMicros() != 0;
+        flags |= entry.flags();
         tombstones += entry.isTombstone() ? 1 : 0;
         minRevision = Math.min(minRevision, entry.revision());
         maxRevision = Math.max(maxRevision, entry.revision());
@@ -327,8 +333,9 @@ public final class TableWriter {
         long size = offset + TableFooter.BYTES;
         write(new TableFooter(metaHandle, levels, root, entries).encode(id, size));
         drain();
-        if (hasDeadlines) {
-            file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(FileKind.TABLE.newestVersion()), 0);
+        if ((flags & (Frames.EXPIRES | Frames.ATTRIBUTES)) != 0) {
+            int version = (flags & Frames.ATTRIBUTES) != 0 ? ATTRIBUTES_VERSION : DEADLINES_VERSION;
+            file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(version), 0);
         }
         file.sync();
         Map<Long, Long> segmentBytes = new HashMap<>();

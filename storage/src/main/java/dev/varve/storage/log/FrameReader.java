@@ -36,7 +36,7 @@ public final class FrameReader {
      * Reads the value of a put.
      *
      * @param key the expected key
-     * @param codec the expected compression: see {@link Frames}
+     * @param flags the expected codec and flag of attributes: see {@link Frames}
      * @param deadlineMicros the expected deadline, or 0
      * @param storedLength length of the value as stored
      * @param originalLength length of the uncompressed value
@@ -48,18 +48,18 @@ public final class FrameReader {
             Segment segment,
             int offset,
             byte[] key,
-            int codec,
+            int flags,
             long deadlineMicros,
             int storedLength,
             int originalLength,
             ReadMode reach)
             throws IOException {
-        int headLength = prepareHead(codec, deadlineMicros, key);
+        int headLength = prepareHead(flags, deadlineMicros, key);
         segment.requireBytes(offset, (long) headLength + storedLength);
         byte[] stored = new byte[storedLength];
         try {
             return read(segment, offset, headLength, stored, reach)
-                    ? checked(segment, offset, key, codec, deadlineMicros, headLength, stored, originalLength)
+                    ? checked(segment, offset, key, flags, deadlineMicros, headLength, stored, originalLength)
                     : null;
         } catch (InternalError e) {
             throw CorruptionException.unreadable(segment.name().toString(), offset, new IOException(e));
@@ -77,19 +77,19 @@ public final class FrameReader {
             Segment segment,
             int offset,
             byte[] key,
-            int codec,
+            int flags,
             long deadlineMicros,
             int storedLength,
             int originalLength)
             throws IOException {
-        int headLength = prepareHead(codec, deadlineMicros, key);
+        int headLength = prepareHead(flags, deadlineMicros, key);
         System.arraycopy(bytes, at, head, 0, headLength);
         byte[] stored = Arrays.copyOfRange(bytes, at + headLength, at + headLength + storedLength);
-        return checked(segment, offset, key, codec, deadlineMicros, headLength, stored, originalLength);
+        return checked(segment, offset, key, flags, deadlineMicros, headLength, stored, originalLength);
     }
 
-    private int prepareHead(int codec, long deadlineMicros, byte[] key) {
-        int length = Frames.HEADER_BYTES + Frames.extraBytes(Frames.withDeadline(codec, deadlineMicros)) + key.length;
+    private int prepareHead(int flags, long deadlineMicros, byte[] key) {
+        int length = Frames.HEADER_BYTES + Frames.extraBytes(Frames.withDeadline(flags, deadlineMicros)) + key.length;
         if (head.length < length) {
             head = new byte[2 * length];
             headView = view(head);
@@ -101,15 +101,16 @@ public final class FrameReader {
             Segment segment,
             int offset,
             byte[] key,
-            int codec,
+            int flags,
             long deadlineMicros,
             int headLength,
             byte[] stored,
             int originalLength)
             throws IOException {
         verify(segment, offset, headLength, stored);
+        int codec = flags & Frames.CODEC_MASK;
         if (headView.get(4) != FrameKind.PUT
-                || (headView.get(5) & ~Frames.FIRST) != Frames.withDeadline(codec, deadlineMicros)
+                || (headView.get(5) & ~Frames.FIRST) != Frames.withDeadline(flags, deadlineMicros)
                 || (deadlineMicros != 0 && headView.getLong(Frames.HEADER_BYTES) != deadlineMicros)
                 || (codec != Frames.NO_CODEC
                         && headView.getInt(headLength - key.length - Integer.BYTES) != originalLength)

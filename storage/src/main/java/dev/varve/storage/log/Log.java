@@ -4,6 +4,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.SpaceClaim;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -147,7 +148,7 @@ public final class Log implements Closeable {
                 revision,
                 write.frames().payload(),
                 write.frames().frames(),
-                write.frames().addsData());
+                write.frames().claim());
         appended(next, position);
         if (write.frames().frames() > frames) { // Otherwise the time may have jumped since this write got its own.
             clock.jumpLogged();
@@ -254,7 +255,7 @@ public final class Log implements Closeable {
                 state.nextRevision(),
                 entry.payload(),
                 frames,
-                false);
+                SpaceClaim.DELETES);
         appended(next, position);
         return position;
     }
@@ -331,7 +332,14 @@ public final class Log implements Closeable {
 
     private void mark(RecordType type, LogState after) throws IOException {
         writer.append(
-                type, after.lastIndex(), after.lastTerm(), after.timeMicros(), after.nextRevision(), null, 0, false);
+                type,
+                after.lastIndex(),
+                after.lastTerm(),
+                after.timeMicros(),
+                after.nextRevision(),
+                null,
+                0,
+                SpaceClaim.DELETES);
         synchronized (this) {
             lastIndex = Math.min(lastIndex, after.lastIndex());
             durableIndex = Math.min(durableIndex, after.lastIndex());

@@ -7,6 +7,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
@@ -140,7 +141,7 @@ final class LogWriter {
      * Appends a record after the last one.
      *
      * @param frames the frames of the record, or null for none
-     * @param reserve true if the record must leave the reserve for deletes free
+     * @param claim how much of the reserve for deletes the record may use
      * @return its {@link LogPosition}
      * @throws IoErrors.DiskFullException if the segment is full and there is no space for another; the log is unchanged
      * @throws LogFailedException if the log has failed
@@ -153,17 +154,18 @@ final class LogWriter {
             long firstRevision,
             @Nullable ByteBuffer frames,
             int frameCount,
-            boolean reserve)
+            SpaceClaim claim)
             throws IOException {
         throwIfFailed();
         int length = RecordHeader.BYTES + (frames == null ? 0 : frames.limit());
+        boolean reserve = claim != SpaceClaim.DELETES;
         if (reserve) {
-            requireReserve(length);
+            requireReserve(length, claim);
         }
         int left = remainingBytes() - length;
         if (left < 0) {
-            roll(index, term, timeMicros, firstRevision, reserve ? Math.addExact(length, part(length)) : length);
-        } else if (reserve && left < part(active.capacity())) {
+            roll(index, term, timeMicros, firstRevision, Math.addExact(length, part(length, claim)));
+        } else if (reserve && left < part(active.capacity(), claim)) {
             allocator.requireSpare();
         }
         provide(length);
@@ -180,16 +182,16 @@ final class LogWriter {
      * Returns the part of a segment that data leaves free until the next segment is ready. Only then is it certain that
      * there will be one.
      */
-    private int part(int segmentBytes) {
-        return (int) Math.min(allocator.deleteBytes(), segmentBytes / RESERVE_DIVISOR);
+    private int part(int segmentBytes, SpaceClaim claim) {
+        return (int) claim.keptOf(Math.min(allocator.deleteBytes(), segmentBytes / RESERVE_DIVISOR));
     }
 
-    private void requireReserve(int length) throws IoErrors.DiskFullException {
-        if (!leaves(length)) {
+    private void requireReserve(int length, SpaceClaim claim) throws IoErrors.DiskFullException {
+        long kept = claim.keptOf(allocator.deleteBytes());
+        if (!leaves(length, kept)) {
             refusedBytes = length;
             throw new IoErrors.DiskFullException("it needs " + length + " bytes of log; available: "
-                    + Math.max(0, room() - allocator.deleteBytes()) + ", and " + allocator.deleteBytes()
-                    + " more for deletes");
+                    + Math.max(0, room() - kept) + ", and " + kept + " more for deletes");
         }
     }
 
@@ -198,7 +200,10 @@ final class LogWriter {
      * doubt.
      */
     private boolean leaves(int length) {
-        long kept = allocator.deleteBytes();
+        return leaves(length, allocator.deleteBytes());
+    }
+
+    private boolean leaves(int length, long kept) {
         return allocator.reservedBytes(remainingBytes()) - length >= kept
                 || allocator.isPlenty()
                 || room() - length >= kept + MANIFEST_BYTES;

@@ -9,16 +9,19 @@ import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Flushes memtables that are not full, for two reasons:
+ * Flushes memtables that are not full, for three reasons:
  *
  * <ul>
  * <li>Nobody has written for a second, and the memtable is at least half full. Then reads search fewer places, and
  * opening the store replays less. Smaller tables would cost more to merge than that is worth.
  * <li>The memtable hides much compared to the size of the tables, such as large deleted values. Their space can only be
  * freed after a flush. This is checked when nobody has written for a second, and every minute while there are writes.
+ * <li>A cursor has passed many deleted rows in the memtable, as the reader of a queue does. The flush replaces them by
+ * a range tombstone, which cursors skip. This happens at most once a second.
  * </ul>
  *
  * <p>Nothing is flushed if the flush cannot succeed, or could take space that writes will need. Used by one thread.
@@ -42,6 +45,8 @@ public final class IdleFlush {
     /** While there are writes, hidden bytes are estimated at every n-th call only. */
     private static final int LOOKS_WHILE_BUSY = 60;
 
+    private static final long SLOW_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Idleness idleness;
     private final Applier applier;
     private final VersionSet versions;
@@ -61,6 +66,9 @@ public final class IdleFlush {
 
     /** Number of calls since then. */
     private int looks;
+
+    /** The earliest time of the next flush for cursors. */
+    private long slowNanos;
 
     /** The state on which the number of hidden bytes depends. */
     private record Asked(Memtable memtable, int entries, int rangeTombstones, Levels tables) {
@@ -87,6 +95,7 @@ public final class IdleFlush {
         this.versions = versions;
         this.directory = directory;
         this.log = log;
+        this.slowNanos = directory.environment().ticker().nanos();
         this.leastUsableBytes = options.memtableBytes() + 2L * options.segmentBytes();
         this.leastHiddenBytes = Math.min(LEAST_HIDDEN_BYTES, options.segmentBytes() / LEAST_SEGMENT_DIVISOR);
     }
@@ -98,9 +107,22 @@ public final class IdleFlush {
             return;
         }
         boolean wanted = idle && applier.fill() >= LEAST_FILL && !log.space().diskFull() && hasSpace(leastUsableBytes);
-        if (wanted || hidesMuch(idle)) {
+        if (wanted || slowsCursors() || hidesMuch(idle)) {
             applier.freezeUnlessOneWaits();
         }
+    }
+
+    private boolean slowsCursors() {
+        Memtable active = versions.current().active();
+        if (!active.isSlow()) {
+            return false;
+        }
+        long now = directory.environment().ticker().nanos();
+        if (now - slowNanos < 0 || !hasSpace(active.usedBytes())) {
+            return false;
+        }
+        slowNanos = now + SLOW_PAUSE_NANOS;
+        return true;
     }
 
     private boolean isWritable() {

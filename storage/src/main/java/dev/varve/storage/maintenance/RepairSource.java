@@ -1,5 +1,8 @@
 package dev.varve.storage.maintenance;
 
+import dev.varve.storage.compaction.LoggedFrame;
+import dev.varve.storage.index.EntryKind;
+import dev.varve.storage.index.IndexEntry;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
@@ -34,7 +37,29 @@ public interface RepairSource extends Closeable {
      * @param value the value
      * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
      */
-    record Row(byte[] indexKey, long revision, int checksum, byte[] value, long deadlineMicros) {}
+    record Row(byte[] indexKey, long revision, int checksum, byte[] value, long deadlineMicros) {
+
+        /**
+         * Returns the row as an inline entry. A row does not say whether its value has attributes. The checksum decides
+         * that, since it covers the flags of the frame.
+         *
+         * @throws dev.varve.storage.format.CorruptionException if the row is not the one that was logged
+         */
+        public IndexEntry verified() throws IOException {
+            IndexEntry plain = entry(false);
+            if (LoggedFrame.find(indexKey, plain) != null) {
+                return plain;
+            }
+            IndexEntry head = entry(true);
+            LoggedFrame.rebuild(indexKey, head);
+            return head;
+        }
+
+        private IndexEntry entry(boolean attributes) {
+            return new IndexEntry(
+                    EntryKind.INLINE, revision, 0, value.length, checksum, value, deadlineMicros, attributes);
+        }
+    }
 
     /** Finds a replica. */
     @FunctionalInterface

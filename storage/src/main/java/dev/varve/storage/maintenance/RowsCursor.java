@@ -1,6 +1,5 @@
 package dev.varve.storage.maintenance;
 
-import dev.varve.storage.compaction.LoggedFrame;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
@@ -125,15 +124,7 @@ final class RowsCursor implements IndexCursor {
 
     private void show(RepairSource.Row next) throws IOException {
         key = next.indexKey();
-        entry = new IndexEntry(
-                EntryKind.INLINE,
-                next.revision(),
-                0,
-                next.value().length,
-                next.checksum(),
-                next.value(),
-                next.deadlineMicros());
-        LoggedFrame.rebuild(key, entry);
+        entry = next.verified();
     }
 
     /** Moves past the next key below, which the replica does not have; false if it needs no tombstone. */

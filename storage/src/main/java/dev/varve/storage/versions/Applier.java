@@ -6,6 +6,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.Memtable;
@@ -48,13 +49,16 @@ public final class Applier {
     /** True if nobody reads what is being applied. */
     private boolean replaying;
 
+    /** False as long as neither a table nor a memtable has had a row of a collection. */
+    private boolean mayHaveRows;
+
     private byte[] key = new byte[256];
     private int keyLength;
 
     /**
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
-     * @param onSystem called before a change in the system keyspace or a deadline is applied
+     * @param onSystem called before a frame is applied that is no plain change of a user's key
      */
     public Applier(
             StateOptions options, VersionSet versions, Applied begin, Runnable onFreeze, SystemListener onSystem) {
@@ -63,9 +67,12 @@ public final class Applier {
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
         this.applied = begin;
+        byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
+        this.mayHaveRows = versions.current().tables().all().stream()
+                .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0);
     }
 
-    /** Receives the changes in the system keyspace, and those with a deadline. */
+    /** Receives the frames outside the keyspace of users, and those with a deadline or attributes. */
     public interface SystemListener {
 
         /** The current frame of the cursor is about to be applied. */
@@ -149,8 +156,9 @@ public final class Applier {
             if (frames.first()) {
                 revision++;
             }
-            if (frames.keyspace() == Frames.SYSTEM || frames.deadlineMicros() != 0) {
+            if (frames.keyspace() != Frames.USER || (frames.flags() & ~Frames.FIRST) != 0) {
                 onSystem.applying(frames);
+                mayHaveRows |= frames.keyspace() == Frames.ROWS;
             }
             if (frames.kind() == FrameKind.PUT || frames.kind() == FrameKind.DELETE) {
                 int offset = base + frames.offset();
@@ -195,12 +203,23 @@ public final class Applier {
         }
     }
 
-    /** A range delete hides earlier revisions only. So its order among the changes of its write does not matter. */
+    /**
+     * A range delete hides earlier revisions only. So its order among the changes of its write does not matter.
+     *
+     * <p>The rows of the deleted keys are deleted here, and not by a frame of their own. So no writer can forget them,
+     * and a writer need not know whether the writes before its own have created a collection.
+     */
     private void addRange(FrameCursor frames, long revision, long recordPosition) {
-        byte[] start = IndexKey.of(frames.keyspace(), frames.key());
-        byte[] end = frames.valueLength() == 0
-                ? IndexKey.endOf(frames.keyspace())
-                : IndexKey.of(frames.keyspace(), frames.value());
+        addRange(frames.keyspace(), frames.key(), frames.value(), revision, recordPosition);
+        if (frames.keyspace() == Frames.USER && mayHaveRows) {
+            addRange(Frames.ROWS, RowKeys.bound(frames.key()), RowKeys.bound(frames.value()), revision, recordPosition);
+        }
+    }
+
+    /** @param to empty for the end of the keyspace */
+    private void addRange(int keyspace, byte[] from, byte[] to, long revision, long recordPosition) {
+        byte[] start = IndexKey.of(keyspace, from);
+        byte[] end = to.length == 0 ? IndexKey.endOf(keyspace) : IndexKey.of(keyspace, to);
         if (Arrays.compareUnsigned(start, end) >= 0
                 || versions.current().active().addRangeTombstone(start, end, revision)) {
             return;
@@ -223,7 +242,8 @@ public final class Applier {
                 frames.valueLength(),
                 kind == EntryKind.INLINE ? frames.payload() : null,
                 frames.valueOffset(),
-                kind == EntryKind.TOMBSTONE ? 0 : frames.deadlineMicros());
+                kind == EntryKind.TOMBSTONE ? 0 : frames.deadlineMicros(),
+                frames.hasAttributes());
     }
 
     private void indexKey(FrameCursor frames) {

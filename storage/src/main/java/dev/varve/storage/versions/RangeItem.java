@@ -49,7 +49,8 @@ public final class RangeItem {
         return entry;
     }
 
-    boolean isFetched() {
+    /** True if the item has its value. */
+    public boolean isFetched() {
         return value != null;
     }
 

@@ -1,7 +1,10 @@
 package dev.varve.storage.versions;
 
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.index.Memtable;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -30,6 +33,9 @@ public final class RangeReader implements Closeable {
 
     /** A chunk ends at this size. A value that is longer is not read ahead: it is the first one of its own chunk. */
     private static final int CHUNK_BYTES = 256 << 10;
+
+    /** A reader that passes so many deleted rows in the active memtable asks for a flush. */
+    private static final int DELETED_ROWS_MAX = 4096;
 
     private final VersionSet versions;
     private final Values values;
@@ -60,6 +66,10 @@ public final class RangeReader implements Closeable {
 
     private int chunkEntries;
     private Predicate<RangeItem> expired = item -> false;
+    private boolean hidesHeads;
+
+    /** The number of deleted rows in the active memtable that this reader has passed. */
+    private int deletedRows;
 
     private boolean exhausted;
     private boolean closed;
@@ -99,6 +109,18 @@ public final class RangeReader implements Closeable {
     /** Skips the entries that have expired, before their values are read. Asks only about those with a deadline. */
     public RangeReader skipping(Predicate<RangeItem> hasExpired) {
         expired = hasExpired;
+        return this;
+    }
+
+    /** Skips the entries whose values have attributes. */
+    public RangeReader withoutHeads() {
+        hidesHeads = true;
+        return this;
+    }
+
+    /** Starts with a small chunk, whatever earlier ranges returned. For readers that often stop after one entry. */
+    public RangeReader startingSmall() {
+        chunkEntries = 1;
         return this;
     }
 
@@ -222,8 +244,7 @@ public final class RangeReader implements Closeable {
             }
             found = cursor.seek(start, end, ascending);
         }
-        IndexCursor entries = cursor.entries();
-        exhausted = !(ascending ? fillAscending(entries, found) : fillDescending(entries, found));
+        exhausted = !(ascending ? fillAscending(cursor, found) : fillDescending(cursor, found));
         versions.park(new RangeWalk(this, next, version, cursor, selective));
     }
 
@@ -266,7 +287,8 @@ public final class RangeReader implements Closeable {
     }
 
     /** Fills the chunk; false at the end of the range. */
-    private boolean fillAscending(IndexCursor cursor, boolean first) throws IOException {
+    private boolean fillAscending(VersionCursor all, boolean first) throws IOException {
+        IndexCursor cursor = all.entries();
         int bytes = 0;
         lastLength = -1;
         for (boolean found = first; found; found = cursor.next()) {
@@ -285,7 +307,7 @@ public final class RangeReader implements Closeable {
                 return true;
             }
             remember(key, length);
-            bytes += take(key, length, entry);
+            bytes += take(key, length, entry, all.activeSource());
         }
         return false;
     }
@@ -299,7 +321,8 @@ public final class RangeReader implements Closeable {
     }
 
     /** Fills the chunk backwards; false at the start of the range. */
-    private boolean fillDescending(IndexCursor cursor, boolean first) throws IOException {
+    private boolean fillDescending(VersionCursor all, boolean first) throws IOException {
+        IndexCursor cursor = all.entries();
         int bytes = 0;
         boolean found = first;
         while (found) {
@@ -312,9 +335,11 @@ public final class RangeReader implements Closeable {
                 return true;
             }
             IndexEntry newest = null;
+            Memtable unflushed = null;
             while (found && Arrays.equals(key, 0, key.length, cursor.keyBytes(), 0, cursor.keyLength())) {
                 if (cursor.revision() <= revision) {
                     newest = cursor.entry();
+                    unflushed = all.activeSource();
                 }
                 found = cursor.previous();
             }
@@ -324,7 +349,7 @@ public final class RangeReader implements Closeable {
                     end = successor(key);
                     return true;
                 }
-                bytes += take(key, key.length, newest);
+                bytes += take(key, key.length, newest, unflushed);
             }
         }
         return false;
@@ -343,9 +368,19 @@ public final class RangeReader implements Closeable {
         return isLong(next) && !chunk.isEmpty();
     }
 
-    /** Adds an entry to the chunk, unless it is deleted or has expired. Returns the size of key and value. */
-    private int take(byte[] key, int length, IndexEntry entry) throws IOException {
+    /**
+     * Adds an entry to the chunk, unless it is deleted or has expired. Returns the size of key and value.
+     *
+     * @param unflushed the active memtable if the entry is in it, else null
+     */
+    private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
+            if (unflushed != null && IndexKey.keyspace(key) == Frames.ROWS && ++deletedRows == DELETED_ROWS_MAX) {
+                unflushed.markSlow();
+            }
+            return 0;
+        }
+        if (hidesHeads && entry.attributes()) {
             return 0;
         }
         RangeItem item = new RangeItem(key, length, entry);

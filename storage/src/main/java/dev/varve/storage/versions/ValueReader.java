@@ -45,7 +45,7 @@ public final class ValueReader {
                     segment,
                     LogPosition.offset(entry.position()),
                     key,
-                    entry.codec(),
+                    entry.flags(),
                     entry.deadlineMicros(),
                     entry.storedLength(),
                     entry.valueLength(),
@@ -70,7 +70,7 @@ public final class ValueReader {
                     segment(entry),
                     LogPosition.offset(entry.position()),
                     key,
-                    entry.codec(),
+                    entry.flags(),
                     entry.deadlineMicros(),
                     entry.storedLength(),
                     entry.valueLength());

@@ -2,6 +2,7 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.LevelCursor;
+import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.MergingCursor;
 import dev.varve.storage.index.TableReader;
 import java.io.IOException;
@@ -28,14 +29,16 @@ final class VersionCursor {
         }
     };
 
+    private final Memtable active;
     private final List<LevelCursor> runs;
     private final IndexCursor entries;
 
     /** @param opener creates the cursors over tables */
     VersionCursor(Version version, LevelCursor.Opener opener) {
+        this.active = version.active();
         this.runs = version.tables().cursors(opener);
         List<IndexCursor> sources = new ArrayList<>();
-        sources.add(version.active().cursor());
+        sources.add(active.cursor());
         version.frozen().forEach(frozen -> sources.add(frozen.memtable().cursor()));
         sources.addAll(runs);
         this.entries = sources.size() == 1 ? sources.getFirst() : new MergingCursor(sources);
@@ -54,6 +57,12 @@ final class VersionCursor {
             run.within(start, end);
         }
         return ascending ? entries.seek(start) : entries.seekBefore(end);
+    }
+
+    /** The active memtable if the current entry is in it, else null. */
+    @Nullable
+    Memtable activeSource() {
+        return entries instanceof MergingCursor merged && merged.source() != 0 ? null : active;
     }
 
     /** The entries. After {@link #seek} this cursor may only move in the direction of that call. */

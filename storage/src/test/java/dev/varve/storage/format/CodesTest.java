@@ -50,6 +50,7 @@ class CodesTest {
         assertThat(FrameKind.CHUNK).isEqualTo((byte) 0x84);
         assertThat(FrameKind.OPAQUE).isEqualTo((byte) 0x85);
         assertThat(FrameKind.REQUEST).isEqualTo((byte) 0x06);
+        assertThat(FrameKind.MESSAGE).isEqualTo((byte) 0x07);
     }
 
     @Test

@@ -174,13 +174,25 @@ class FrameCursorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {4, 8, 12, 16, 32, 64, 128, 255})
+    @ValueSource(ints = {4, 8, 12, 32, 64, 128, 255})
     void aFlagThatIsNotAppliedNeedsANewerVersion(int flags) {
         int bytes = Frames.HEADER_BYTES + Frames.extraBytes(flags);
         assertThatThrownBy(
                         () -> FrameCursor.plain(frame(0x81, flags, 0, 0, bytes)).next())
                 .isInstanceOf(UnsupportedVersionException.class)
                 .hasMessageContaining(" and flags " + flags);
+    }
+
+    @Test
+    void onlyAPutHasAttributes() throws Exception {
+        FrameCursor put = FrameCursor.plain(frame(0x81, Frames.ATTRIBUTES, 0, 0, 14));
+        assertThat(put.next()).isTrue();
+        assertThat(put.hasAttributes()).isTrue();
+        for (int kind : new int[] {0x07, 0x82, 0x83, 0x85}) {
+            assertThatThrownBy(() -> FrameCursor.plain(frame(kind, Frames.ATTRIBUTES, 0, 0, 14))
+                            .next())
+                    .isInstanceOf(UnsupportedVersionException.class);
+        }
     }
 
     @Test

@@ -80,9 +80,11 @@ class FrameEncoderTest {
                 .add(FrameKind.DELETE, true, Frames.USER, KEY, NOTHING)
                 .add(FrameKind.RANGE_DELETE, false, Frames.USER, KEY, VALUE)
                 .add(FrameKind.PUT, false, Frames.SYSTEM, KEY, VALUE);
-        assertThat(frames.addsData()).isFalse();
+        assertThat(frames.claim()).isEqualTo(SpaceClaim.DELETES);
         frames.add(FrameKind.PUT, true, Frames.USER, KEY, VALUE).add(FrameKind.DELETE, true, Frames.USER, KEY, NOTHING);
-        assertThat(frames.addsData()).isTrue();
+        assertThat(frames.claim()).isEqualTo(SpaceClaim.DATA);
+        frames.markShrinking();
+        assertThat(frames.claim()).isEqualTo(SpaceClaim.SHRINKING);
     }
 
     @Test

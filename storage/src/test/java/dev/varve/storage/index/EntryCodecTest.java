@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.Hex;
-import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.log.LogPosition;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -46,11 +45,11 @@ class EntryCodecTest {
     @Test
     void aDeadlineStandsBehindTheRevision() throws Exception {
         long deadline = 0x0102030405060708L;
-        IndexEntry inline = new IndexEntry(EntryKind.INLINE, 7, 0, 2, 0x01020304, new byte[] {8, 9}, deadline);
+        IndexEntry inline = new IndexEntry(EntryKind.INLINE, 7, 0, 2, 0x01020304, new byte[] {8, 9}, deadline, false);
         assertThat(Hex.of(encoded(inline, 0))).isEqualTo("0202" + "07" + "0807060504030201" + "04030201" + "0809");
         assertThat(EntryCodec.get(encoded(inline, 0), SEGMENTS).deadlineMicros())
                 .isEqualTo(deadline);
-        IndexEntry pointer = new IndexEntry(EntryKind.POINTER, 300, 0, 500, 1, null, deadline)
+        IndexEntry pointer = new IndexEntry(EntryKind.POINTER, 300, 0, 500, 1, null, deadline, false)
                 .movedTo(LogPosition.of(SEGMENTS[1], 200), Codec.LZ4.flags(), 90);
         assertThat(EntryCodec.get(encoded(pointer, 1), SEGMENTS)).isEqualTo(pointer);
         assertThat(pointer.frameBytes(3)).isEqualTo(14 + 8 + 4 + 3 + 90);
@@ -124,12 +123,16 @@ class EntryCodecTest {
     }
 
     @Test
-    void anEntryWithAttributesIsOfALaterVersionAndNoDamage() {
-        for (String bytes : List.of("021007" + "04030201" + "0809", "031007", "011807")) {
-            assertThatThrownBy(() -> EntryCodec.get(Hex.bytes(bytes), SEGMENTS))
-                    .isInstanceOf(UnsupportedVersionException.class)
-                    .hasMessageContaining("needs a newer Varve");
+    void valuesMayHaveAttributesAndTombstonesMayNot() {
+        for (String bytes : List.of("021007" + "04030201" + "0809", "011007" + "004005" + "04030201")) {
+            IndexEntry entry = EntryCodec.get(Hex.bytes(bytes), SEGMENTS);
+            assertThat(entry.attributes()).isTrue();
+            ByteBuffer again = ByteBuffer.allocate(64).order(ByteOrder.LITTLE_ENDIAN);
+            EntryCodec.put(again, entry, 0, 0x40);
+            assertThat(again.flip()).isEqualTo(Hex.bytes(bytes));
         }
+        assertThatThrownBy(() -> EntryCodec.get(Hex.bytes("031007"), SEGMENTS))
+                .isInstanceOf(IllegalArgumentException.class);
     }
 
     @ParameterizedTest

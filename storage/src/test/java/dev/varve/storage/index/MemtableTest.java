@@ -47,7 +47,8 @@ class MemtableTest {
                 inline.length,
                 ByteBuffer.wrap(inline),
                 0,
-                0);
+                0,
+                false);
     }
 
     private void put(String key, long revision, String value) {
@@ -365,7 +366,17 @@ class MemtableTest {
         Arrays.fill(value, (byte) 7);
         put("", 1, "");
         assertThat(memtable.add(
-                        key, key.length, EntryKind.INLINE, 2, 0, 0, value.length - 5, ByteBuffer.wrap(value), 5, 0))
+                        key,
+                        key.length,
+                        EntryKind.INLINE,
+                        2,
+                        0,
+                        0,
+                        value.length - 5,
+                        ByteBuffer.wrap(value),
+                        5,
+                        0,
+                        false))
                 .isTrue();
         assertThat(get("", 1)).isEmpty();
         IndexEntry large = requireNonNull(memtable.get(key, 2));
@@ -376,7 +387,7 @@ class MemtableTest {
     void anInlineValueIsTakenFromItsPlaceInTheBuffer() {
         ByteBuffer frames = ByteBuffer.wrap(bytes("....value....")).position(2).limit(3);
         byte[] key = bytes("k");
-        assertThat(memtable.add(key, 1, EntryKind.INLINE, 1, 0, 0, 5, frames, 4, 0))
+        assertThat(memtable.add(key, 1, EntryKind.INLINE, 1, 0, 0, 5, frames, 4, 0, false))
                 .isTrue();
         assertThat(get("k", 1)).isEqualTo("value");
         assertThat(frames.position()).isEqualTo(2);
@@ -387,7 +398,8 @@ class MemtableTest {
     void aPointerIsKeptAndItsValueIsNot() {
         byte[] key = bytes("key and more");
         long used = memtable.usedBytes();
-        assertThat(memtable.add(key, 3, EntryKind.POINTER, 6, (1L << 32) + 120, 0xCAFE_BABE, 1 << 30, null, 0, 0))
+        assertThat(memtable.add(
+                        key, 3, EntryKind.POINTER, 6, (1L << 32) + 120, 0xCAFE_BABE, 1 << 30, null, 0, 0, false))
                 .isTrue();
         assertThat(memtable.get(bytes("key"), 9))
                 .isEqualTo(new IndexEntry(EntryKind.POINTER, 6, (1L << 32) + 120, 1 << 30, 0xCAFE_BABE, null));
@@ -398,15 +410,17 @@ class MemtableTest {
     void aKeyKeepsItsDeadline() {
         byte[] value = bytes("value");
         long deadline = 1_800_000_000_000_001L;
-        assertThat(memtable.add(bytes("inline"), 6, EntryKind.INLINE, 1, 0, 7, 5, ByteBuffer.wrap(value), 0, deadline))
+        assertThat(memtable.add(
+                        bytes("inline"), 6, EntryKind.INLINE, 1, 0, 7, 5, ByteBuffer.wrap(value), 0, deadline, false))
                 .isTrue();
-        assertThat(memtable.add(bytes("elsewhere"), 9, EntryKind.POINTER, 2, 100, 8, 5_000, null, 0, deadline + 1))
+        assertThat(memtable.add(
+                        bytes("elsewhere"), 9, EntryKind.POINTER, 2, 100, 8, 5_000, null, 0, deadline + 1, false))
                 .isTrue();
         assertThat(get("inline", 9)).isEqualTo("value");
         assertThat(requireNonNull(memtable.get(bytes("inline"), 9)).deadlineMicros())
                 .isEqualTo(deadline);
         assertThat(memtable.get(bytes("elsewhere"), 9))
-                .isEqualTo(new IndexEntry(EntryKind.POINTER, 2, 100, 5_000, 8, null, deadline + 1));
+                .isEqualTo(new IndexEntry(EntryKind.POINTER, 2, 100, 5_000, 8, null, deadline + 1, false));
     }
 
     @Test
@@ -415,7 +429,7 @@ class MemtableTest {
         for (int i = 0; i < 2; i++) {
             Memtable one = new Memtable(Arena.ofAuto().allocate(4096, 8), KeyDigests.PLAIN);
             long empty = one.usedBytes();
-            assertThat(one.add(bytes("k"), 1, EntryKind.POINTER, 1, 100, 0, 9, null, 0, i))
+            assertThat(one.add(bytes("k"), 1, EntryKind.POINTER, 1, 100, 0, 9, null, 0, i, false))
                     .isTrue();
             used[i] = one.usedBytes() - empty;
         }
@@ -426,7 +440,7 @@ class MemtableTest {
     void aTombstoneHidesWhatIsOlder() {
         byte[] key = bytes("k");
         put("k", 1, "value");
-        assertThat(memtable.add(key, 1, EntryKind.TOMBSTONE, 2, 0, 0, 0, null, 0, 0))
+        assertThat(memtable.add(key, 1, EntryKind.TOMBSTONE, 2, 0, 0, 0, null, 0, 0, false))
                 .isTrue();
         assertThat(requireNonNull(memtable.get(key, 2)).isTombstone()).isTrue();
         assertThat(get("k", 1)).isEqualTo("value");
@@ -472,7 +486,8 @@ class MemtableTest {
                 key[i] = (byte) (random.nextInt(3) - 1);
             }
             byte[] indexKey = IndexKey.of(random.nextBoolean() ? random.nextInt(5) : 126 + random.nextInt(300), key);
-            assertThat(memtable.add(indexKey, indexKey.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0))
+            assertThat(memtable.add(
+                            indexKey, indexKey.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0, false))
                     .isTrue();
             expected.put(indexKey, revision);
         }
@@ -497,7 +512,18 @@ class MemtableTest {
             byte[] key = new byte[length];
             MemorySegment exact = Arena.ofAuto().allocate(Memtable.bytesFor(length, value.length), 8);
             assertThat(new Memtable(exact, KeyDigests.PLAIN)
-                            .add(key, length, EntryKind.INLINE, 1, 0, 0, value.length, ByteBuffer.wrap(value), 0, 9))
+                            .add(
+                                    key,
+                                    length,
+                                    EntryKind.INLINE,
+                                    1,
+                                    0,
+                                    0,
+                                    value.length,
+                                    ByteBuffer.wrap(value),
+                                    0,
+                                    9,
+                                    false))
                     .isTrue();
         }
     }
@@ -508,7 +534,7 @@ class MemtableTest {
         int taken = 0;
         for (int i = 0; i < 5_000; i++) {
             byte[] key = bytes("key" + i);
-            assertThat(large.add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0))
+            assertThat(large.add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, false))
                     .isTrue();
             assertThat(large.mayContain(BloomFilter.hash(key, key.length))).isTrue();
             byte[] absent = bytes("absent" + i);

@@ -23,7 +23,18 @@ class MergingCursorTest {
             byte[] key = entry.substring(0, at).getBytes(US_ASCII);
             byte[] value = name.getBytes(US_ASCII);
             long revision = Long.parseLong(entry.substring(at + 1));
-            memtable.add(key, key.length, EntryKind.INLINE, revision, 0, 0, value.length, ByteBuffer.wrap(value), 0, 0);
+            memtable.add(
+                    key,
+                    key.length,
+                    EntryKind.INLINE,
+                    revision,
+                    0,
+                    0,
+                    value.length,
+                    ByteBuffer.wrap(value),
+                    0,
+                    0,
+                    false);
         }
         return memtable.cursor();
     }

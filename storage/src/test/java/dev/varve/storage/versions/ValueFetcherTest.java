@@ -109,7 +109,8 @@ class ValueFetcherTest {
                     null,
                     (byte) moved.codec(),
                     moved.storedLength(),
-                    0);
+                    0,
+                    false);
             items.add(new RangeItem(indexKey, indexKey.length, entry));
             values.add(value);
         }

@@ -1,0 +1,185 @@
+package dev.varve.storage;
+
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, and messages. If several
+ * changes concern a row, the last one counts. Arrays are not copied. Not thread-safe.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+public final class CollectionChanges {
+
+    private static final int FRAME_KEY_BYTES_MAX = 0xffff;
+    private static final byte[] NOTHING = {};
+
+    private final WriteBatch batch;
+    private final Set<Mutation> heads = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private final NavigableMap<byte[], Frame> rows = new TreeMap<>(Arrays::compareUnsigned);
+
+    /** Range deletes of rows, and messages. */
+    private final List<Frame> others = new ArrayList<>(0);
+
+    private long sizeBytes;
+    private boolean shrinks;
+
+    private record Frame(byte kind, int keyspace, byte[] key, byte[] value) {
+
+        long sizeBytes() {
+            return (long) StoreOptions.CHANGE_BYTES + key.length + value.length;
+        }
+    }
+
+    private CollectionChanges(WriteBatch batch) {
+        this.batch = batch;
+    }
+
+    /** Returns the changes that belong to a batch. */
+    public static CollectionChanges of(WriteBatch batch) {
+        CollectionChanges changes = batch.collections();
+        if (changes == null) {
+            changes = new CollectionChanges(batch);
+            batch.attach(changes);
+        }
+        return changes;
+    }
+
+    /** Returns whether a mutation of a batch was added by {@link #putHead}. */
+    public static boolean isHead(WriteBatch batch, Mutation mutation) {
+        CollectionChanges changes = batch.collections();
+        return changes != null && changes.heads.contains(mutation);
+    }
+
+    /**
+     * Adds a put to the batch whose value starts with attributes.
+     *
+     * @param deadlineMicros 0 for none
+     * @throws StoreException if the key is too long for a collection
+     */
+    public void putHead(byte[] key, byte[] value, long deadlineMicros) {
+        limit("the key of a collection", key, RowKeys.KEY_BYTES_MAX);
+        Mutation put =
+                deadlineMicros == 0 ? new Mutation.Put(key, value) : new Mutation.PutUntil(key, value, deadlineMicros);
+        batch.add(put);
+        heads.add(put);
+    }
+
+    /** Sets a row. Its key starts with the {@linkplain RowKeys#prefix prefix} of its collection. */
+    public void putRow(byte[] rowKey, byte[] value) {
+        changeRow(FrameKind.PUT, rowKey, value);
+    }
+
+    /** Deletes a row, whether it exists or not. */
+    public void deleteRow(byte[] rowKey) {
+        changeRow(FrameKind.DELETE, rowKey, NOTHING);
+    }
+
+    private void changeRow(byte kind, byte[] rowKey, byte[] value) {
+        limit("the key of a row", rowKey, FRAME_KEY_BYTES_MAX);
+        Frame frame = new Frame(kind, Frames.ROWS, rowKey, value);
+        Frame former = rows.put(rowKey, frame);
+        sizeBytes += frame.sizeBytes() - (former == null ? 0 : former.sizeBytes());
+    }
+
+    /** Deletes the rows from one key (inclusive) to another (exclusive) by one range tombstone. */
+    public void deleteRows(byte[] from, byte[] to) {
+        limit("a bound of rows", from, FRAME_KEY_BYTES_MAX);
+        if (Arrays.compareUnsigned(from, to) < 0) {
+            forget(rows.subMap(from, to));
+            add(new Frame(FrameKind.RANGE_DELETE, Frames.ROWS, from, to));
+        }
+    }
+
+    /** Adds a message. The messages of a write keep their order. */
+    public void publish(byte[] channel, byte[] message, boolean sharded) {
+        limit("the name of the channel", channel, FRAME_KEY_BYTES_MAX);
+        add(new Frame(FrameKind.MESSAGE, sharded ? Frames.SHARDED_CHANNELS : Frames.CHANNELS, channel, message));
+    }
+
+    /**
+     * Marks the write as one that removes members and adds none. On a full disk it may then use half of the reserve for
+     * deletes, although it puts heads.
+     */
+    public void markShrinking() {
+        shrinks = true;
+    }
+
+    /** Returns how much the rows and messages count against {@link StoreOptions#maxBatchBytes}. */
+    public long sizeBytes() {
+        return sizeBytes;
+    }
+
+    private void add(Frame frame) {
+        others.add(frame);
+        sizeBytes += frame.sizeBytes();
+    }
+
+    private void forget(Map<byte[], Frame> changes) {
+        changes.values().forEach(frame -> sizeBytes -= frame.sizeBytes());
+        changes.clear();
+    }
+
+    private static void limit(String what, byte[] bytes, int limit) {
+        if (bytes.length > limit) {
+            throw new StoreException(Kind.TOO_LARGE, what + " has " + bytes.length + " bytes, the limit is " + limit);
+        }
+    }
+
+    /** Drops the changes of rows that a later range delete of their keys removes. */
+    void keysDeleted(KeyRange range) {
+        if (!range.isEmpty()) {
+            byte[] from = rowBound(range.start());
+            forget(range.end() == null ? rows.tailMap(from) : rows.subMap(from, rowBound(range.end())));
+        }
+    }
+
+    private static byte[] rowBound(byte @Nullable [] keyBound) {
+        return keyBound == null ? NOTHING : RowKeys.bound(keyBound);
+    }
+
+    /** The number of changes of rows, and of messages. */
+    int size() {
+        return rows.size() + others.size();
+    }
+
+    boolean isEmpty() {
+        return size() == 0;
+    }
+
+    boolean shrinks() {
+        return shrinks;
+    }
+
+    boolean putsOrPublishes() {
+        return rows.values().stream().anyMatch(frame -> frame.kind == FrameKind.PUT)
+                || others.stream().anyMatch(frame -> frame.kind == FrameKind.MESSAGE);
+    }
+
+    /** Adds the frames of rows and messages to a client write. */
+    void addTo(FrameEncoder frames) {
+        for (Frame frame : others) {
+            frames.add(frame.kind, frames.frames() == 0, frame.keyspace, frame.key, frame.value);
+        }
+        for (Frame frame : rows.values()) {
+            frames.add(frame.kind, frames.frames() == 0, frame.keyspace, frame.key, frame.value);
+        }
+        if (shrinks) {
+            frames.markShrinking();
+        }
+    }
+}

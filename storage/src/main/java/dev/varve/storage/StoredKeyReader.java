@@ -1,0 +1,60 @@
+package dev.varve.storage;
+
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexEntry;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** The {@link StoredKeys} of a store, as of now or as of a snapshot. */
+final class StoredKeyReader implements StoredKeys {
+
+    private final StoreReader reader;
+
+    /** Null to read the newest state. */
+    private final @Nullable StoreSnapshot snapshot;
+
+    StoredKeyReader(StoreReader reader, @Nullable StoreSnapshot snapshot) {
+        this.reader = reader;
+        this.snapshot = snapshot;
+    }
+
+    @Override
+    public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
+        return read(Frames.USER, key, resident, entry -> entry.attributes() || entry.valueLength() <= lengthMax);
+    }
+
+    @Override
+    public @Nullable Stored find(byte[] key, boolean resident) {
+        return read(Frames.USER, key, resident, entry -> false);
+    }
+
+    @Override
+    public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
+        return read(Frames.ROWS, rowKey, resident, entry -> entry.valueLength() <= lengthMax);
+    }
+
+    private @Nullable Stored read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
+        return snapshot == null
+                ? reader.read(keyspace, key, StoreReader.NOW, resident, wantsValue)
+                : snapshot.read(keyspace, key, resident, wantsValue);
+    }
+
+    @Override
+    public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
+        return walk(Frames.USER, range, order, readAhead);
+    }
+
+    @Override
+    public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
+        return walk(Frames.ROWS, new KeyRange(from, to), order, readAhead);
+    }
+
+    private StoredCursor walk(int keyspace, KeyRange range, Order order, boolean readAhead) {
+        if (snapshot != null) {
+            return snapshot.walk(keyspace, range, order, readAhead);
+        }
+        try (StoreSnapshot now = reader.register(StoreReader.NONE)) {
+            return now.walk(keyspace, range, order, readAhead);
+        }
+    }
+}

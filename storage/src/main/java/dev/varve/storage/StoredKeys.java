@@ -1,0 +1,47 @@
+package dev.varve.storage;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads keys of every type, and the rows of collections, for the modules of the server. Thread-safe.
+ *
+ * <p>A point read returns null if there is no such key or row. A <em>resident</em> read never waits for the disk. It
+ * returns {@link Stored#COLD} instead, and also for a value of more than 64 KiB.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+public interface StoredKeys {
+
+    /**
+     * Reads as of a snapshot of a store, without the keys that it hides. {@link StoreReader#newest} reads as of now.
+     */
+    static StoredKeys of(Snapshot snapshot) {
+        if (snapshot instanceof StoreSnapshot own) {
+            return own.stored();
+        }
+        throw new IllegalArgumentException("the snapshot is not one of a store");
+    }
+
+    /** Reads a key. The result has the value if that is a head, or has at most {@code lengthMax} bytes. */
+    @Nullable
+    Stored key(byte[] key, int lengthMax, boolean resident);
+
+    /** Reads only what the index knows of a key. The result has no value. */
+    @Nullable
+    Stored find(byte[] key, boolean resident);
+
+    /** Reads a row. The result has the value if that has at most {@code lengthMax} bytes. */
+    @Nullable
+    Stored row(byte[] rowKey, int lengthMax, boolean resident);
+
+    /**
+     * Walks the keys of a range, strings and collections.
+     *
+     * @param readAhead true if most values will be needed, so that reading them together pays
+     */
+    StoredCursor keys(KeyRange range, Order order, boolean readAhead);
+
+    /** Walks the rows from one key (inclusive) to another (exclusive); see {@link #keys}. */
+    StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead);
+}

@@ -1,0 +1,29 @@
+package dev.varve.storage;
+
+import java.util.function.Supplier;
+
+/**
+ * Receives the changes and messages of a client write from {@link Changes#visitNext}, in their order. It may keep the
+ * arrays. A supplier copies its bytes, and is valid only during the call.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+public interface WriteVisitor {
+
+    /**
+     * A string was set, or a collection was created or changed.
+     *
+     * @param isHead true if the value is the attributes and the head of a collection
+     */
+    void put(byte[] key, boolean isHead, Supplier<byte[]> value);
+
+    /** A key was deleted, whether it existed or not; {@code expired} if that was because of its deadline. */
+    void delete(byte[] key, boolean expired);
+
+    /** Every key of a range was deleted. The keys that the same write puts are not. */
+    void deleteRange(KeyRange range);
+
+    /** A message was published. */
+    void message(byte[] channel, boolean sharded, Supplier<byte[]> message);
+}
