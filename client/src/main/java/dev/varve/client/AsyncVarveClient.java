@@ -38,6 +38,11 @@ public final class AsyncVarveClient {
         return start(() -> client.refresh(known));
     }
 
+    /** See {@link VarveClient#collection}. */
+    public CompletableFuture<@Nullable CollectionInfo> collection(byte[] key) {
+        return start(() -> client.collection(key));
+    }
+
     /** Does what {@link VarveClient#put(byte[], byte[])} does. */
     public CompletableFuture<@Nullable Void> put(byte[] key, byte[] value) {
         return run(() -> client.put(key, value));

@@ -16,7 +16,7 @@ public record Entry(
         byte[] key,
         byte[] value,
         @Nullable Duration ttl,
-        @Nullable String revision) {
+        @Nullable String revision) implements Listed {
 
     /** An entry whose revision is not known. */
     public Entry(byte[] key, byte[] value, @Nullable Duration ttl) {

@@ -5,11 +5,13 @@ import static dev.varve.protocol.EntriesJson.KEY64;
 import static dev.varve.protocol.EntriesJson.VALUE;
 import static dev.varve.protocol.EntriesJson.VALUE64;
 
+import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.JsonText;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Utf8;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
@@ -21,7 +23,8 @@ import tools.jackson.core.json.JsonFactory;
 /**
  * Reads and writes entries as JSON objects: {@code {"key":"a","value":"b"}}. Bytes that are not valid UTF-8 are encoded
  * in base64, under {@code key64} or {@code value64} instead. If the key ends, {@code ttl} is the time left, such as
- * {@code "30s"}.
+ * {@code "30s"}. A collection has {@code type} and {@code size}, or {@code type}, {@code part} and {@code items}, in
+ * place of a value.
  */
 public final class EntryJson {
 
@@ -62,6 +65,55 @@ public final class EntryJson {
         writeBytes(generator, VALUE, VALUE64, entry.value());
         writeTtl(generator, entry.ttl());
         generator.writeEndObject();
+    }
+
+    /** Writes an entry, a collection or a part of one as an object. */
+    public static void writeListed(JsonGenerator generator, Listed listed) {
+        if (listed instanceof Entry entry) {
+            write(generator, entry);
+            return;
+        }
+        generator.writeStartObject();
+        writeBytes(generator, KEY, KEY64, listed.key());
+        if (listed instanceof CollectionInfo collection) {
+            generator.writeStringProperty(ItemsJson.TYPE, collection.type());
+            generator.writeNumberProperty(ItemsJson.SIZE, collection.size());
+            writeTtl(generator, collection.ttl());
+        } else {
+            writePart(generator, (CollectionPart) listed);
+        }
+        generator.writeEndObject();
+    }
+
+    /** Writes the members of a part that follow its key. */
+    static void writePart(JsonGenerator generator, CollectionPart part) {
+        generator.writeStringProperty(ItemsJson.TYPE, part.type());
+        generator.writeNumberProperty(ItemsJson.PART, part.part());
+        generator.writeArrayPropertyStart(ItemsJson.ITEMS);
+        part.items().forEach(item -> writeItem(generator, item));
+        generator.writeEndArray();
+        writeTtl(generator, part.ttl());
+    }
+
+    /** Writes an item of a collection: one string, or an array of several. */
+    public static void writeItem(JsonGenerator generator, List<byte[]> item) {
+        if (item.size() != 1) {
+            generator.writeStartArray();
+        }
+        for (byte[] string : item) {
+            String text = JsonText.isShorterInBase64(string) ? null : utf8(string);
+            if (text != null) {
+                generator.writeString(text);
+            } else {
+                generator.writeStartObject();
+                generator.writeStringProperty(
+                        ItemsJson.BASE64, Base64.getEncoder().encodeToString(string));
+                generator.writeEndObject();
+            }
+        }
+        if (item.size() != 1) {
+            generator.writeEndArray();
+        }
     }
 
     /** Writes the member for the time that a key has left, or nothing for null. */
@@ -113,52 +165,94 @@ public final class EntryJson {
 
     /** Like {@link #read}, with the time that the key has left. */
     public static Entry readEntry(JsonParser parser) throws MalformedEntryException {
-        return read(parser, false);
+        if (readListed(parser) instanceof Entry entry) {
+            return entry;
+        }
+        throw new MalformedEntryException("the key holds a collection, not a value");
+    }
+
+    /** Like {@link #readEntry}, but the object may also be a collection, or a part of one. */
+    public static Listed readListed(JsonParser parser) throws MalformedEntryException {
+        return readListed(parser, false);
     }
 
     /** @param keysOnly whether the value may be missing; it is then empty */
-    static Entry read(JsonParser parser, boolean keysOnly) throws MalformedEntryException {
+    static Listed readListed(JsonParser parser, boolean keysOnly) throws MalformedEntryException {
         if (parser.currentToken() != JsonToken.START_OBJECT) {
             throw new MalformedEntryException("expected an object with \"key\" and \"value\"");
         }
-        byte[] key = null;
-        byte[] value = keysOnly ? new byte[0] : null;
-        Duration ttl = null;
-        while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
-            String name = parser.currentName();
-            boolean isKey = name.equals(KEY) || name.equals(KEY64);
-            if (name.equals(TTL)) {
-                ttl = ttl(parser);
-                continue;
+        Members members = new Members();
+        try {
+            while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
+                members.read(parser.currentName(), parser);
             }
-            if (!isKey && !name.equals(VALUE) && !name.equals(VALUE64)) {
-                throw new MalformedEntryException("unknown property \"" + name + "\"");
+        } catch (ItemsJson.MalformedException e) {
+            throw new MalformedEntryException(String.valueOf(e.getMessage()));
+        }
+        return members.listed(keysOnly);
+    }
+
+    /** The members of an object that were read so far. */
+    private static final class Members {
+        private byte @Nullable [] key;
+        private byte @Nullable [] value;
+        private @Nullable Duration ttl;
+        private @Nullable String type;
+        private @Nullable Long size;
+        private @Nullable Long part;
+        private @Nullable List<List<byte[]>> items;
+
+        void read(String name, JsonParser parser) throws MalformedEntryException {
+            parser.nextToken();
+            switch (name) {
+                case KEY, KEY64 -> key = once(name, key, string(name, parser));
+                case VALUE, VALUE64 -> value = once(name, value, string(name, parser));
+                case TTL -> ttl = ttl(parser);
+                case ItemsJson.TYPE -> type = once(name, type, ItemsJson.type(parser));
+                case ItemsJson.SIZE -> size = once(name, size, ItemsJson.count(parser, name));
+                case ItemsJson.PART -> part = once(name, part, ItemsJson.count(parser, name));
+                case ItemsJson.ITEMS -> items = once(name, items, ItemsJson.items(parser));
+                default -> throw new MalformedEntryException("unknown property \"" + name + "\"");
             }
-            if (parser.nextToken() != JsonToken.VALUE_STRING) {
-                throw new MalformedEntryException("\"" + name + "\" is not a string");
+        }
+
+        Listed listed(boolean keysOnly) throws MalformedEntryException {
+            if (key == null || key.length == 0) {
+                throw new MalformedEntryException(key == null ? "the key is missing" : "the key is empty");
             }
-            if ((isKey ? key : value) != null) {
+            if (type == null && size == null && part == null && items == null) {
+                if (value == null && !keysOnly) {
+                    throw new MalformedEntryException("the value is missing");
+                }
+                return new Entry(key, value == null ? new byte[0] : value, ttl);
+            }
+            if (type != null && value == null && size == null && items != null) {
+                return new CollectionPart(key, type, part == null ? 0 : part, items, ttl);
+            }
+            if (type != null && value == null && size != null && items == null && part == null) {
+                return new CollectionInfo(key, type, size, ttl);
+            }
+            throw new MalformedEntryException("a collection has \"type\" and \"items\", and no \"value\" or \"size\"");
+        }
+
+        private static <T> T once(String name, @Nullable T earlier, T read) throws MalformedEntryException {
+            if (earlier != null) {
                 throw new MalformedEntryException("\"" + name + "\" is given twice");
             }
-            byte[] bytes = name.endsWith("64") ? base64(name, parser.getString()) : bytes(name, parser.getString());
-            if (isKey) {
-                key = bytes;
-            } else {
-                value = bytes;
-            }
+            return read;
         }
-        if (key == null || value == null) {
-            throw new MalformedEntryException("the " + (key == null ? "key" : "value") + " is missing");
+    }
+
+    private static byte[] string(String name, JsonParser parser) throws MalformedEntryException {
+        if (parser.currentToken() != JsonToken.VALUE_STRING) {
+            throw new MalformedEntryException("\"" + name + "\" is not a string");
         }
-        if (key.length == 0) {
-            throw new MalformedEntryException("the key is empty");
-        }
-        return new Entry(key, value, ttl);
+        return name.endsWith("64") ? base64(name, parser.getString()) : bytes(name, parser.getString());
     }
 
     private static Duration ttl(JsonParser parser) throws MalformedEntryException {
         Duration ttl =
-                parser.nextToken() == JsonToken.VALUE_STRING ? ParameterText.timeToLive(parser.getString()) : null;
+                parser.currentToken() == JsonToken.VALUE_STRING ? ParameterText.timeToLive(parser.getString()) : null;
         if (ttl == null) {
             throw new MalformedEntryException("\"ttl\" is not a time to live with a unit, such as \"30s\"");
         }

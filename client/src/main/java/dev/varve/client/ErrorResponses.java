@@ -17,8 +17,8 @@ final class ErrorResponses {
     private static final Set<String> CODES = codes(Arrays.stream(ErrorCode.values()));
 
     /** The server gives these only after it has looked for an earlier attempt of the write. */
-    private static final Set<String> DECISIONS =
-            codes(Stream.of(ErrorCode.PRECONDITION_FAILED, ErrorCode.NOT_A_NUMBER, ErrorCode.OUT_OF_RANGE));
+    private static final Set<String> DECISIONS = codes(Stream.of(
+            ErrorCode.PRECONDITION_FAILED, ErrorCode.NOT_A_NUMBER, ErrorCode.OUT_OF_RANGE, ErrorCode.WRONG_TYPE));
 
     private static final Pattern TITLE = Pattern.compile("(?is)<title>(.*?)</title>");
 
@@ -58,6 +58,12 @@ final class ErrorResponses {
     /** Returns whether Varve has refused the request, and not a gateway. */
     static boolean isVarves(RefusedException refusal) {
         return CODES.contains(refusal.code());
+    }
+
+    /** Returns whether the server is of a version that has no collections, and so does not know their parameters. */
+    static boolean knowsNoCollections(RefusedException refusal) {
+        return refusal.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())
+                || refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
     }
 
     /** Returns whether a gateway has no route to the server. Some say so while the server restarts. */

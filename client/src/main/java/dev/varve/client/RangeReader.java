@@ -24,6 +24,10 @@ public final class RangeReader implements AutoCloseable {
     private final JsonParser parser;
     private final boolean keysOnly;
     private byte @Nullable [] lastKey;
+
+    /** The key of a collection of which more parts may follow, or null. */
+    private byte @Nullable [] partsKey;
+
     private boolean begun;
     /** Whether the array is a member of an object. */
     private boolean inObject;
@@ -57,6 +61,16 @@ public final class RangeReader implements AutoCloseable {
 
     /** Like {@link #next}, with the time that the key has left. */
     public @Nullable Entry nextEntry() {
+        for (Listed listed = nextListed(); listed != null; listed = nextListed()) {
+            if (listed instanceof Entry entry) {
+                return entry;
+            }
+        }
+        return null;
+    }
+
+    /** Like {@link #nextEntry}, but also returns the collections or their parts, if the range shows them. */
+    public @Nullable Listed nextListed() {
         if (ended) {
             return null;
         }
@@ -65,6 +79,7 @@ public final class RangeReader implements AutoCloseable {
                 begin();
             }
             if (parser.nextToken() == JsonToken.END_ARRAY) {
+                endCollection();
                 if (inObject) {
                     endObject();
                 }
@@ -74,13 +89,24 @@ public final class RangeReader implements AutoCloseable {
                 ended = true;
                 return null;
             }
-            Entry entry = EntryJson.read(parser, keysOnly);
+            Listed listed = EntryJson.readListed(parser, keysOnly);
             expect(parser.currentToken(), JsonToken.END_OBJECT);
-            lastKey = entry.key();
-            return entry;
+            if (!(listed instanceof CollectionPart part)) {
+                lastKey = listed.key();
+                partsKey = null;
+            } else if (part.part() == 0) {
+                endCollection();
+                partsKey = part.key();
+            }
+            return listed;
         } catch (JacksonException | EntryJson.MalformedEntryException e) {
             throw interrupted(e);
         }
+    }
+
+    private void endCollection() {
+        lastKey = partsKey == null ? lastKey : partsKey;
+        partsKey = null;
     }
 
     private void begin() {
@@ -118,10 +144,15 @@ public final class RangeReader implements AutoCloseable {
 
     /**
      * Returns the last key that {@link #next} returned, or null before the first. After a failure, continue after this
-     * key.
+     * key. A collection that comes in parts counts only when it is known to be complete.
      */
     public byte @Nullable [] lastKey() {
         return lastKey;
+    }
+
+    /** After the last entry, returns the key behind which the range continues beyond its limit, or else null. */
+    public byte @Nullable [] following() {
+        return following;
     }
 
     /** Returns the revision of the state that the range shows, after which a watch can begin. */

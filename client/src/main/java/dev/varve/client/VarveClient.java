@@ -65,7 +65,11 @@ public final class VarveClient implements AutoCloseable {
 
     // ---- One key ----
 
-    /** Returns the value of a key, or null if the key does not exist. */
+    /**
+     * Returns the value of a key, or null if the key does not exist.
+     *
+     * @throws RefusedException with the code {@code wrong-type} if the key holds a collection
+     */
     public byte @Nullable [] get(byte[] key) {
         try {
             return transport
@@ -99,6 +103,16 @@ public final class VarveClient implements AutoCloseable {
                     answer.tag());
         } catch (NotFoundException missing) {
             return null;
+        }
+    }
+
+    /** Returns the type and size of a collection, or null if the key does not exist or holds a string. */
+    public @Nullable CollectionInfo collection(byte[] key) {
+        try (RangeReader reader =
+                entriesWithTypes(RangeQuery.between(Keys.require(key), key).withKeysOnly())) {
+            Listed found = reader.nextListed();
+            var _ = reader.nextListed(); // A response that was read to its end leaves the connection usable.
+            return found instanceof CollectionInfo collection ? collection : null;
         }
     }
 
@@ -234,6 +248,47 @@ public final class VarveClient implements AutoCloseable {
         return entries(range, "stale");
     }
 
+    /** Like {@link #entries}, but {@link RangeReader#nextListed} also returns each collection with its size. */
+    public RangeReader entriesWithTypes(RangeQuery range) {
+        return entriesWith(QueryParameters.TYPES, range, null);
+    }
+
+    /**
+     * Like {@link #entries}, but {@link RangeReader#nextListed} also returns the parts of each collection. The limit of
+     * the range counts keys, not parts.
+     *
+     * @throws IllegalArgumentException if the range has only keys
+     */
+    public RangeReader entriesWithItems(RangeQuery range) {
+        return entriesWith(QueryParameters.ITEMS, range, null);
+    }
+
+    /** Like {@link #entriesWithTypes}, but on the data that the server itself has, as for {@link #staleRange}. */
+    public RangeReader staleEntriesWithTypes(RangeQuery range) {
+        return entriesWith(QueryParameters.TYPES, range, "stale");
+    }
+
+    /** Like {@link #entriesWithItems}, but on the data that the server itself has, as for {@link #staleRange}. */
+    public RangeReader staleEntriesWithItems(RangeQuery range) {
+        return entriesWith(QueryParameters.ITEMS, range, "stale");
+    }
+
+    private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
+        if (range.keysOnly() && parameter.equals(QueryParameters.ITEMS)) {
+            throw new IllegalArgumentException("a range with only keys has no items");
+        }
+        try {
+            return range(
+                    range.keysTarget().with(parameter, "true").with(QueryParameters.CONSISTENCY, consistency),
+                    range.keysOnly());
+        } catch (RefusedException e) {
+            if (!ErrorResponses.knowsNoCollections(e)) {
+                throw e;
+            }
+            return entries(range, consistency);
+        }
+    }
+
     /**
      * Reads a range into memory. For one that may be long, set {@link RangeQuery#withLimit}, and continue after the
      * page with {@link EntryPage#next}. Each page is from a state of its own.
@@ -255,10 +310,25 @@ public final class VarveClient implements AutoCloseable {
         }
     }
 
-    /** Returns the number of entries in a range. */
+    /** Returns the number of strings in a range. */
     public long count(RangeQuery range) {
-        String target =
-                range.keysTarget().with(QueryParameters.COUNT_ONLY, "true").text();
+        return count(range.keysTarget());
+    }
+
+    /** Returns the number of keys in a range, strings and collections. */
+    public long countWithTypes(RangeQuery range) {
+        try {
+            return count(range.keysTarget().with(QueryParameters.TYPES, "true"));
+        } catch (RefusedException e) {
+            if (!ErrorResponses.knowsNoCollections(e)) {
+                throw e;
+            }
+            return count(range);
+        }
+    }
+
+    private long count(RequestTarget keys) {
+        String target = keys.with(QueryParameters.COUNT_ONLY, "true").text();
         String answer = transport
                 .send(Call.get(target), BodyHandlers.ofString(StandardCharsets.UTF_8))
                 .body();
@@ -294,6 +364,11 @@ public final class VarveClient implements AutoCloseable {
      */
     public Watch watch(byte[] prefix, @Nullable String after) {
         return new Watch(transport, prefix, after).start();
+    }
+
+    /** Like {@link #watch}, but {@link Watch#collections} tells changed collections from deleted keys. */
+    public Watch watchWithTypes(byte[] prefix, @Nullable String after) {
+        return new Watch(transport, prefix, after).withTypes().start();
     }
 
     /** Reads all entries with a prefix into memory, and keeps them up to date. Close the copy. */

@@ -8,6 +8,7 @@ import dev.varve.protocol.Routes;
 import java.io.InputStream;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +53,11 @@ public final class Watch implements AutoCloseable {
     /** The time after which {@link #startSoon} gives up; null at other times. */
     private @Nullable Long startByNanos;
 
+    private boolean withTypes;
+
+    /** The collections that the last reported write has changed. */
+    private List<CollectionInfo> collections = List.of();
+
     private volatile boolean closed;
 
     Watch(Transport transport, byte[] prefix, @Nullable String after) {
@@ -66,6 +72,11 @@ public final class Watch implements AutoCloseable {
         this.target = new RequestTarget(Routes.WATCH)
                 .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
                 .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms");
+    }
+
+    Watch withTypes() {
+        withTypes = true;
+        return this;
     }
 
     /** Connects. If the watch starts now, waits until the server has said at which revision that is. */
@@ -99,11 +110,23 @@ public final class Watch implements AutoCloseable {
         while (!closed) {
             WatchLine line = step();
             String at = line == null ? null : line.revision();
-            if (line != null && at != null && !line.changes().isEmpty()) {
+            if (line != null
+                    && at != null
+                    && !(line.changes().isEmpty() && line.collections().isEmpty())) {
+                collections = line.collections();
                 return new Changes(at, line.changes());
             }
         }
         return null;
+    }
+
+    /**
+     * Returns the collections that the last write from {@link #next} has created or changed. They follow its other
+     * changes. Only a watch of {@link VarveClient#watchWithTypes} has any. Other watches report a changed collection as
+     * a deleted key.
+     */
+    public List<CollectionInfo> collections() {
+        return collections;
     }
 
     /** Returns the revision up to which everything was reported. Another watch can continue after it. */
@@ -178,8 +201,18 @@ public final class Watch implements AutoCloseable {
     }
 
     private void connect() {
-        Call call =
-                Call.get(target.with(QueryParameters.AFTER, revision).text()).withPatience(patience);
+        try {
+            connect(target.with(QueryParameters.TYPES, withTypes ? "true" : null));
+        } catch (RefusedException e) {
+            if (!withTypes || !ErrorResponses.knowsNoCollections(e)) {
+                throw e;
+            }
+            connect(target);
+        }
+    }
+
+    private void connect(RequestTarget asked) {
+        Call call = Call.get(asked.with(QueryParameters.AFTER, revision).text()).withPatience(patience);
         Transport.Answer<InputStream> answer = transport.sendOnce(
                 call, BodyHandlers.ofInputStream(), server, transport.servers().size() > 1);
         begun = true;

@@ -1,6 +1,7 @@
 package dev.varve.client;
 
 import dev.varve.protocol.EntriesJson;
+import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.Utf8;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -18,11 +19,13 @@ import tools.jackson.core.ObjectReadContext;
  *
  * @param revision everything up to this revision was reported; null if the line does not say that
  * @param changes the changes of a write; empty for any other line
+ * @param collections the collections that this write has changed
  * @param end why the watch ends; null if it goes on
  */
 record WatchLine(
         @Nullable String revision,
         List<Change> changes,
+        List<CollectionInfo> collections,
         @Nullable String end) {
 
     /** Parses a line. An empty one is a heartbeat. */
@@ -30,6 +33,7 @@ record WatchLine(
         String revision = null;
         String end = null;
         List<Change> changes = new ArrayList<>();
+        List<CollectionInfo> collections = new ArrayList<>();
         try (JsonParser parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), line)) {
             parser.nextToken();
             while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
@@ -43,7 +47,15 @@ record WatchLine(
                             parser.nextToken();
                             String kind = parser.currentName();
                             parser.nextToken();
-                            changes.add(change(kind, members(parser)));
+                            Map<String, String> members = members(parser);
+                            String type = members.get(ItemsJson.TYPE);
+                            if (type == null) {
+                                changes.add(change(kind, members));
+                            } else {
+                                long size = Long.parseLong(members.getOrDefault(ItemsJson.SIZE, ""));
+                                collections.add(
+                                        new CollectionInfo(required(members, EntriesJson.KEY), type, size, null));
+                            }
                             parser.nextToken();
                         }
                     }
@@ -54,7 +66,7 @@ record WatchLine(
             throw new InterruptedAnswerException(
                     "The server sent a change that is not understood: " + e.getMessage(), e);
         }
-        return new WatchLine(revision, List.copyOf(changes), end);
+        return new WatchLine(revision, List.copyOf(changes), List.copyOf(collections), end);
     }
 
     private static Change change(String kind, Map<String, String> members) {
@@ -67,12 +79,13 @@ record WatchLine(
         };
     }
 
-    /** Reads an object whose values are text or null. The latter are left out. */
+    /** Reads an object whose values are text, whole numbers or null. Null is left out. */
     private static Map<String, String> members(JsonParser parser) {
         Map<String, String> members = new HashMap<>();
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             String name = parser.currentName();
-            if (parser.nextToken() == JsonToken.VALUE_STRING) {
+            JsonToken token = parser.nextToken();
+            if (token == JsonToken.VALUE_STRING || token == JsonToken.VALUE_NUMBER_INT) {
                 members.put(name, parser.getString());
             } else {
                 parser.skipChildren();

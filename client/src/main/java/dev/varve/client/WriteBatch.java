@@ -66,6 +66,14 @@ public final class WriteBatch {
         });
     }
 
+    /**
+     * Stores a part of a collection. Part 0 replaces the key. A later part adds to it, and fails with the code
+     * {@code wrong-type} if the key holds another type. Send the parts of one key in order, each in a batch of its own.
+     */
+    public WriteBatch put(CollectionPart part) {
+        return change("put", part.key(), json -> EntryJson.writePart(json, part));
+    }
+
     /** Deletes a key. It need not exist. */
     public WriteBatch delete(byte[] key) {
         return change("delete", key, json -> {});

@@ -57,6 +57,13 @@ class WriteBatchTest {
         }
 
         @Override
+        public void putPart(
+                byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+            add("putPart", key, type, part, String.valueOf(timeToLive));
+            items.forEach(item -> add("item", item.toArray()));
+        }
+
+        @Override
         public void increment(byte[] key, long by) {
             add("increment", key, by);
         }
@@ -78,6 +85,19 @@ class WriteBatchTest {
 
     private static byte[] bytes(String text) {
         return text.getBytes(UTF_8);
+    }
+
+    @Test
+    void theServerReadsAPartOfACollection() {
+        List<List<byte[]>> items =
+                List.of(List.of(new byte[] {'a'}), List.of(new byte[0], new byte[] {-1, 0}, new byte[] {'"', 1, 'b'}));
+        Received received = new Received();
+        BatchJson.parse(
+                new WriteBatch()
+                        .put(new CollectionPart(new byte[] {-2}, "stream", 3, items, Duration.ofSeconds(2)))
+                        .json(),
+                received);
+        assertThat(received.calls).containsExactly("putPart fe stream 3 PT2S", "item 61", "item  ff00 220162");
     }
 
     @Test

@@ -2,6 +2,7 @@ package dev.varve.protocol;
 
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,16 @@ public final class BatchJson {
         /** Sets the value of a key that ends after a time. */
         void put(byte[] key, byte[] value, Duration timeToLive);
 
+        /** Announces a string of an item that {@link #putPart} will receive. */
+        default void itemString(int bytes) {}
+
+        /**
+         * Stores a part of a collection; see {@link ItemsJson}.
+         *
+         * @param part 0 replaces the key, and later parts add to it
+         */
+        void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive);
+
         /** Adds a number to a counter. */
         void increment(byte[] key, long by);
 
@@ -67,14 +78,17 @@ public final class BatchJson {
         PREFIX,
         START,
         END,
-        ALL;
+        ALL,
+        TYPE,
+        PART,
+        ITEMS;
 
         private final String text = name().toLowerCase(Locale.ROOT);
 
         boolean isBytes() {
             return switch (this) {
                 case KEY, VALUE, PREFIX, START, END -> true;
-                case TTL, BY, REVISION, EXISTS, ALL -> false;
+                case TTL, BY, REVISION, EXISTS, ALL, TYPE, PART, ITEMS -> false;
             };
         }
     }
@@ -82,8 +96,11 @@ public final class BatchJson {
     private final JsonParser parser;
     private final Sink sink;
 
-    /** The members of the current object; their values are bytes, text or true and false. */
+    /** The members of the current object; their values are bytes, text, numbers, or true and false. */
     private final Map<Member, Object> members = new EnumMap<>(Member.class);
+
+    /** The items of the current object, if it has that member. */
+    private List<List<byte[]>> items = List.of();
 
     private BatchJson(JsonParser parser, Sink sink) {
         this.parser = parser;
@@ -156,9 +173,13 @@ public final class BatchJson {
         parser.nextToken();
         switch (name) {
             case "put" -> {
-                members(name, Member.KEY, Member.VALUE, Member.TTL);
+                members(name, Member.KEY, Member.VALUE, Member.TTL, Member.TYPE, Member.PART, Member.ITEMS);
                 Duration timeToLive = (Duration) members.get(Member.TTL);
-                if (timeToLive == null) {
+                if (members.containsKey(Member.TYPE)
+                        || members.containsKey(Member.PART)
+                        || members.containsKey(Member.ITEMS)) {
+                    putPart(required(Member.KEY, name), timeToLive);
+                } else if (timeToLive == null) {
                     sink.put(required(Member.KEY, name), required(Member.VALUE, name));
                 } else {
                     sink.put(required(Member.KEY, name), required(Member.VALUE, name), timeToLive);
@@ -186,6 +207,13 @@ public final class BatchJson {
         expect(parser.nextToken() == JsonToken.END_OBJECT, "An object in \"do\" has more than one operation.");
     }
 
+    private void putPart(byte[] key, @Nullable Duration timeToLive) {
+        expect(!members.containsKey(Member.VALUE), "A put has a value, and also members of a collection.");
+        expect(members.containsKey(Member.ITEMS), "There is no \"items\" in the put of a collection.");
+        String type = valid((String) members.get(Member.TYPE), "There is no \"type\" in the put of a collection.");
+        sink.putPart(key, type, (Long) members.getOrDefault(Member.PART, 0L), items, timeToLive);
+    }
+
     // ---- The members of a condition or an operation ----
 
     /** Reads the members of the current object, which may only have these. */
@@ -204,6 +232,9 @@ public final class BatchJson {
     }
 
     private Object value(Member member, String name, JsonToken token) {
+        if (member == Member.TYPE || member == Member.PART || member == Member.ITEMS) {
+            return ofCollection(member);
+        }
         if (member == Member.EXISTS || member == Member.ALL) {
             expect(token.isBoolean(), "\"" + name + "\" is neither true nor false.");
             return token == JsonToken.VALUE_TRUE;
@@ -220,6 +251,18 @@ public final class BatchJson {
             case BY -> valid(ParameterText.number(text), "\"by\" is not a whole number of up to 64 bits.");
             default -> text;
         };
+    }
+
+    private Object ofCollection(Member member) {
+        try {
+            if (member == Member.ITEMS) {
+                items = ItemsJson.items(parser, sink::itemString);
+                return items;
+            }
+            return member == Member.TYPE ? ItemsJson.type(parser) : ItemsJson.count(parser, member.text);
+        } catch (ItemsJson.MalformedException e) {
+            throw malformed(e.getMessage() + ".");
+        }
     }
 
     private static <T> T valid(@Nullable T parsed, String otherwise) {

@@ -55,6 +55,8 @@ public enum ErrorCode {
     NOT_A_NUMBER(409, "not-a-number", "The value is not a number"),
     /** The incremented number would not fit into 64 bits. */
     OUT_OF_RANGE(409, "out-of-range", "The number would be out of range"),
+    /** The key holds another type than the request needs. */
+    WRONG_TYPE(409, "wrong-type", "The key holds another type"),
     /** A range took so long that its snapshot was dropped. */
     SNAPSHOT_EXPIRED(410, "snapshot-expired", "The snapshot has expired"),
     /** The log no longer has the changes from which a watch should go on. */

@@ -21,8 +21,8 @@ import tools.jackson.core.json.JsonFactory;
 /** Opens the JSON body of a request, which may be large. */
 final class JsonBody {
 
-    /** Enough for the deepest body: an object in an array, which has operations with members. */
-    private static final int DEPTH_MAX = 5;
+    /** Enough for the deepest body: a batch that puts an item with a string in base64. */
+    private static final int DEPTH_MAX = 7;
 
     /** A shorter body is parsed without regard to memory. No name or number of a longer one may exceed this. */
     private static final int SHORT_BYTES_MAX = 1 << 20;

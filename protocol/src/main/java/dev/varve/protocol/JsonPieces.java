@@ -64,11 +64,16 @@ final class JsonPieces {
         add(isText ? Coding.TEXT : Coding.BASE64, bytes);
     }
 
-    /** Like {@link #member}, but text is also encoded in base64 if that is shorter than its escapes. */
-    void shortMember(byte[] text, byte[] binary, byte[] bytes) {
+    /**
+     * Like {@link #member}, but text is also encoded in base64 if that is shorter than its escapes.
+     *
+     * @return false if the bytes are encoded in base64
+     */
+    boolean shortMember(byte[] text, byte[] binary, byte[] bytes) {
         boolean isText = Utf8.isValid(bytes) && !isShorterInBase64(bytes);
         literal(isText ? text : binary);
         add(isText ? Coding.TEXT : Coding.BASE64, bytes);
+        return isText;
     }
 
     static boolean isShorterInBase64(byte[] text) {

@@ -2,14 +2,15 @@ package dev.varve.protocol;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes the answer of {@code GET /v1/keys} into buffers of any size: one object with all entries, or a line for each
  * entry (NDJSON). Both end with where the next page begins, so a client can tell a whole answer from a part of one.
  *
- * <p>Call {@link #begin}, {@link #entry} for each entry, and {@link #end}. After each of these calls, call
- * {@link #drain} until it returns true. Not thread-safe.
+ * <p>Call {@link #begin}, then {@link #entry}, {@link #collection} or {@link #part} for each entry, and {@link #end}.
+ * After each of these calls, call {@link #drain} until it returns true. Not thread-safe.
  */
 public final class KeysJson {
 
@@ -21,9 +22,24 @@ public final class KeysJson {
     private static final byte[] NEXT64 = EntriesJson.memberBegin("", "next64");
     private static final byte[] END = JsonPieces.ascii("\"}\n");
 
+    private static final byte[] QUOTE = JsonPieces.ascii("\"");
+    private static final byte[] BASE64 = EntriesJson.memberBegin("{", ItemsJson.BASE64);
+    private static final byte[] COMMA = JsonPieces.ascii(",");
+    private static final byte[] OPEN = JsonPieces.ascii("[");
+    private static final byte[] CLOSE = JsonPieces.ascii("]");
+
     private final JsonPieces pieces = new JsonPieces();
     private final boolean lines;
     private boolean first = true;
+
+    /** The items of the part that is being written, and the next string among them. */
+    private List<List<byte[]>> items = List.of();
+
+    private int item;
+    private int string;
+
+    /** What ends that part; null if no part is being written. */
+    private byte @Nullable [] partEnd;
 
     /** @param lines true for NDJSON */
     public KeysJson(boolean lines) {
@@ -64,8 +80,57 @@ public final class KeysJson {
         if (expiresInMillis < 0) {
             return lines ? END : EntriesJson.OBJECT_END;
         }
+        return entryEnd("\"", expiresInMillis);
+    }
+
+    private byte[] entryEnd(String before, long expiresInMillis) {
         long millis = Math.max(expiresInMillis, ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis());
-        return JsonPieces.ascii("\",\"ttl\":\"" + millis + "ms\"}" + (lines ? "\n" : ""));
+        String ttl = expiresInMillis < 0 ? "" : ",\"ttl\":\"" + millis + "ms\"";
+        return JsonPieces.ascii(before + ttl + (lines ? "}\n" : "}"));
+    }
+
+    /** Adds a collection without its items. */
+    public void collection(byte[] key, String type, long size, long expiresInMillis) {
+        key(key);
+        pieces.literal(entryEnd(ItemsJson.afterKey(type, ItemsJson.SIZE) + size, expiresInMillis));
+    }
+
+    /** Adds a part of a collection; see {@link ItemsJson}. */
+    public void part(byte[] key, String type, long part, List<List<byte[]>> itemsOfPart, long expiresInMillis) {
+        key(key);
+        pieces.literal(
+                JsonPieces.ascii(ItemsJson.afterKey(type, ItemsJson.PART) + part + ",\"" + ItemsJson.ITEMS + "\":["));
+        items = itemsOfPart;
+        item = 0;
+        partEnd = entryEnd("]", expiresInMillis);
+    }
+
+    private void key(byte[] key) {
+        boolean alone = lines || first;
+        pieces.shortMember(
+                alone ? EntriesJson.FIRST_KEY : EntriesJson.NEXT_KEY,
+                alone ? EntriesJson.FIRST_KEY64 : EntriesJson.NEXT_KEY64,
+                key);
+        first = false;
+    }
+
+    private void nextString() {
+        List<byte[]> strings = items.get(item);
+        if (item > 0 || string > 0) {
+            pieces.literal(COMMA);
+        }
+        if (string == 0 && strings.size() > 1) {
+            pieces.literal(OPEN);
+        }
+        boolean isText = pieces.shortMember(QUOTE, BASE64, strings.get(string++));
+        pieces.literal(isText ? QUOTE : EntriesJson.OBJECT_END);
+        if (string == strings.size()) {
+            if (string > 1) {
+                pieces.literal(CLOSE);
+            }
+            string = 0;
+            item++;
+        }
     }
 
     /**
@@ -90,6 +155,18 @@ public final class KeysJson {
      * @return true if everything was written; false if the buffer is full
      */
     public boolean drain(ByteBuffer out) {
-        return pieces.drain(out);
+        while (pieces.drain(out)) {
+            if (partEnd == null) {
+                return true;
+            }
+            if (item < items.size()) {
+                nextString();
+            } else {
+                pieces.literal(partEnd);
+                partEnd = null;
+                items = List.of();
+            }
+        }
+        return false;
     }
 }

@@ -27,6 +27,8 @@ public final class QueryParameters {
     public static final String REVERSE = "reverse";
     public static final String KEYS_ONLY = "keys_only";
     public static final String COUNT_ONLY = "count_only";
+    public static final String TYPES = "types";
+    public static final String ITEMS = "items";
     public static final String ALL = "all";
     public static final String TTL = "ttl";
     public static final String BY = "by";

@@ -77,6 +77,13 @@ public final class WatchJson {
         pieces.literal(CHANGE_END);
     }
 
+    /** Adds a change: a collection was created or changed. */
+    public void collection(byte[] key, String type, long size) {
+        begin(PUT);
+        pieces.shortMember(KEY, KEY64, key);
+        pieces.literal(JsonPieces.ascii(ItemsJson.afterKey(type, ItemsJson.SIZE) + size + "}}"));
+    }
+
     /** Adds a change: a key was deleted. */
     public void delete(byte[] key) {
         change(DELETE, key);

@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.StoreException;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +59,8 @@ public final class ServiceException extends RuntimeException {
         NOT_A_NUMBER,
         /** The incremented number would not fit into 64 bits. Nothing was changed. */
         OUT_OF_RANGE,
+        /** The key holds another type than the request needs. Nothing was changed. */
+        WRONG_TYPE,
         /** Another request has the same idempotency key. Nothing was changed. */
         REQUEST_REUSED,
         /** The server remembers as many idempotency keys as it can. Nothing was changed. */
@@ -145,6 +148,9 @@ public final class ServiceException extends RuntimeException {
     }
 
     private static ServiceException of(StoreException failure, Kind otherwise) {
+        if (WrongType.is(failure)) {
+            return new ServiceException(Kind.WRONG_TYPE, WrongType.reason(failure), failure);
+        }
         Kind kind = switch (failure.kind()) {
             case INVALID_ARGUMENT -> Kind.INVALID_ARGUMENT;
             case TOO_LARGE -> Kind.TOO_LARGE;

@@ -13,6 +13,7 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,6 +147,11 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         add(key, value.length, COMPUTED_BYTES);
         operations.set(write.size());
         write.put(key, value, timeToLive);
+    }
+
+    @Override
+    public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        throw malformed("The name \"type\" is unknown here.");
     }
 
     @Override

@@ -174,6 +174,12 @@ final class Problems {
                         ErrorCode.OUT_OF_RANGE,
                         sentence(failure),
                         "Counters go from -2^63 to 2^63 - 1; nothing was changed.");
+            case WRONG_TYPE ->
+                new Problem(
+                        ErrorCode.WRONG_TYPE,
+                        sentence(failure),
+                        "Read a collection with GET /v1/keys?items=true or a Redis client, or replace the key; nothing"
+                                + " was changed.");
             case REQUEST_REUSED ->
                 new Problem(
                         ErrorCode.IDEMPOTENCY_KEY_REUSED,
