@@ -14,6 +14,16 @@ public final class RedisCommands {
 
     private static final Map<String, RedisCommand> COMMANDS = new LinkedHashMap<>();
 
+    static {
+        add(HashCommands.family());
+        add(SetCommands.family());
+        add(ListCommands.family());
+        add(SortedSetCommands.family());
+        add(SortedSetRanges.family());
+        add(SortedSetCombinations.family());
+        add(Sort.family());
+    }
+
     private RedisCommands() {}
 
     static void add(Family family) {

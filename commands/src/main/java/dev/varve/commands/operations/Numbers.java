@@ -72,7 +72,7 @@ public final class Numbers {
     }
 
     /** Returns the text of a decimal fraction without an exponent, or null if the number is too large. */
-    static byte @Nullable [] text(BigDecimal number) {
+    public static byte @Nullable [] text(BigDecimal number) {
         if (!isWithinBounds(number)) {
             return null;
         }

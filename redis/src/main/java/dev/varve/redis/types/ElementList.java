@@ -196,12 +196,7 @@ public final class ElementList {
     private void moveInwards(End end) {
         long next = position(end) + end.inwards();
         boolean onlyHole = span() == size() + 1;
-        if (size() == 1 && exists(position(end.opposite()))) {
-            next = position(end.opposite());
-        } else if (!onlyHole && !exists(next)) {
-            next = positionAfter(end, next, 0);
-        }
-        setEnd(end, next);
+        setEnd(end, onlyHole || exists(next) ? next : positionAfter(end, next, 0));
     }
 
     private long positionAt(End from, long index) {

@@ -3,7 +3,6 @@ package dev.varve.redis.types;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Rows.Row;
 import dev.varve.commands.operations.Rows.Visitor;
-import java.util.function.Consumer;
 
 /**
  * A collection whose members have names. Each member has a row that is sorted by the checksum of its name. So the next
@@ -67,33 +66,42 @@ public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet 
     }
 
     /**
-     * Visits about so many members from a cursor on, and returns the next cursor, or 0 at the end. Members with the
-     * same checksum are visited together.
+     * Visits members from a cursor on, and returns the next cursor, or 0 at the end. When the visitor has had enough,
+     * it still gets the other members with the same checksum.
      */
-    public final long scan(long cursor, long count, Consumer<Row> visitor) {
+    public final long scan(long cursor, Visitor visitor) {
         if (cursor < 0 || cursor > CRC_MAX) {
             return 0;
         }
         var page = new Visitor() {
-            long visited;
+            boolean enough;
             long previous;
             long next;
 
             @Override
             public boolean visit(Row row) {
                 long crc = Names.crc(row.suffix());
-                if (visited >= count && crc != previous) {
+                if (enough && crc != previous) {
                     next = crc;
                     return false;
                 }
-                visited++;
                 previous = crc;
-                visitor.accept(row);
+                enough |= !visitor.visit(row);
                 return true;
             }
         };
         rows.scan(Names.from(cursor), Names.end(), false, page);
         return page.next;
+    }
+
+    /** Visits all members once: from a checksum to the end, and then from the beginning. */
+    public final void visitFrom(int crc, Visitor visitor) {
+        byte[] start = Names.from(crc);
+        boolean[] goesOn = {true};
+        rows.scan(start, Names.end(), false, row -> goesOn[0] = visitor.visit(row));
+        if (goesOn[0]) {
+            rows.scan(Names.from(0), start, false, visitor);
+        }
     }
 
     /** Returns the row that a visitor has seen with this suffix. Its value is read on demand. */

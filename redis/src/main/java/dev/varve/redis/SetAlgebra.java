@@ -1,0 +1,175 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Rows.Row;
+import dev.varve.redis.types.NamedCollection;
+import dev.varve.redis.types.SortedSet;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Unions, intersections and differences of sets and sorted sets. A member of a plain set has the score 1. Scores are
+ * combined from the smallest source to the largest, as in Redis, because the order decides how sums are rounded.
+ */
+final class SetAlgebra {
+
+    /** What is computed. */
+    enum Kind {
+        UNION,
+        INTERSECTION,
+        DIFFERENCE
+    }
+
+    /** How the scores of a member in several sources are combined. */
+    enum Aggregate {
+        SUM,
+        MIN,
+        MAX;
+
+        double apply(double present, double score) {
+            return switch (this) {
+                case SUM -> zeroIfNan(present + score);
+                case MIN -> score < present ? score : present;
+                case MAX -> score > present ? score : present;
+            };
+        }
+    }
+
+    /** @param members null for a key that does not exist */
+    record Source(@Nullable NamedCollection members, double weight) {
+
+        long size() {
+            return members == null ? 0 : members.size();
+        }
+
+        /** Visits the members with their scores, which are not yet weighted. */
+        void forEach(Predicate<Scored> visitor) {
+            if (members != null) {
+                members.forEach(row -> visitor.test(new Scored(members.name(row), score(row))));
+            }
+        }
+
+        private double score(Row row) {
+            return members instanceof SortedSet ? SortedSet.score(row) : 1;
+        }
+
+        @Nullable
+        Double score(byte[] name) {
+            if (members instanceof SortedSet sorted) {
+                return sorted.score(name);
+            }
+            return members != null && members.contains(name) ? Double.valueOf(1) : null;
+        }
+    }
+
+    private final KeyView view;
+    private final List<Source> sources;
+    private final Aggregate aggregate;
+
+    SetAlgebra(KeyView view, List<Source> sources, Aggregate aggregate) {
+        this.view = view;
+        this.sources = sources;
+        this.aggregate = aggregate;
+    }
+
+    /** Returns the members of the result, in no particular order. */
+    List<Scored> compute(Kind kind) {
+        List<Scored> result = new ArrayList<>();
+        Predicate<Scored> keep = member -> result.add(new Scored(Costs.keep(view, member.name()), member.score()));
+        switch (kind) {
+            case UNION -> union(result);
+            case INTERSECTION -> intersect(keep);
+            case DIFFERENCE -> subtract(keep);
+        }
+        return result;
+    }
+
+    /** Counts the members of the intersection, up to a limit. It keeps none of them. */
+    long countIntersection(long limit) {
+        long[] count = {0};
+        intersect(_ -> ++count[0] < limit);
+        return count[0];
+    }
+
+    private void union(List<Scored> result) {
+        Map<String, Double> scores = new LinkedHashMap<>();
+        for (Source source : bySize()) {
+            source.forEach(member -> {
+                int before = scores.size();
+                scores.merge(key(member), zeroIfNan(source.weight() * member.score()), aggregate::apply);
+                if (scores.size() > before) {
+                    Costs.keep(view, member.name());
+                }
+                return true;
+            });
+        }
+        scores.forEach((name, score) ->
+                result.add(new Scored(Costs.keep(view, name.getBytes(StandardCharsets.ISO_8859_1)), score)));
+    }
+
+    private void intersect(Predicate<Scored> result) {
+        List<Source> ordered = bySize();
+        Source smallest = ordered.removeFirst();
+        smallest.forEach(member -> {
+            double total = zeroIfNan(smallest.weight() * member.score());
+            for (Source other : ordered) {
+                Double score = score(other, member);
+                if (score == null) {
+                    return true;
+                }
+                total = aggregate.apply(total, score * other.weight());
+            }
+            return result.test(new Scored(member.name(), total));
+        });
+    }
+
+    /** Looks each member of the first source up in the others. Sources that are much smaller are read once instead. */
+    private void subtract(Predicate<Scored> result) {
+        Source first = sources.getFirst();
+        Set<String> excluded = new HashSet<>();
+        List<Source> probed = new ArrayList<>();
+        for (Source other : sources.subList(1, sources.size())) {
+            if (other.size() > first.size() / sources.size()) {
+                probed.add(other);
+            } else {
+                other.forEach(member -> {
+                    Costs.keep(view, member.name());
+                    excluded.add(key(member));
+                    return true;
+                });
+            }
+        }
+        first.forEach(member -> excluded.contains(key(member))
+                || probed.stream().anyMatch(other -> score(other, member) != null)
+                || result.test(member));
+    }
+
+    private @Nullable Double score(Source source, Scored member) {
+        Costs.pass(view, member.name().length);
+        return source.score(member.name());
+    }
+
+    /** Returns a key for a hash table. Strings are comparable, so equal hash codes do not slow the table down. */
+    private String key(Scored member) {
+        Costs.pass(view, member.name().length);
+        return new String(member.name(), StandardCharsets.ISO_8859_1);
+    }
+
+    private List<Source> bySize() {
+        List<Source> ordered = new ArrayList<>(sources);
+        ordered.sort(Comparator.comparingLong(Source::size));
+        return ordered;
+    }
+
+    private static double zeroIfNan(double score) {
+        return Double.isNaN(score) ? 0 : score;
+    }
+}
