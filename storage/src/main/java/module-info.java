@@ -17,6 +17,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.embedded,
+            dev.varve.redis,
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,

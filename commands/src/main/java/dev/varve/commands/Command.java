@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.KeyRange;
@@ -8,6 +9,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,12 +107,21 @@ public record Command(
 
     /** Returns the {@link ClusterLevel} that the cluster or the store must have. */
     public int level() {
-        int least = onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
-        int level = 0;
+        int level = onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
         for (Operation operation : operations) {
-            level = Math.max(level, Math.max(least, operation.level()));
+            level = Math.max(level, operation.level());
         }
-        return level;
+        return operations.isEmpty() ? 0 : level;
+    }
+
+    /** Returns whether one of the operations is an {@link EncodedOperation} with a property. */
+    public boolean has(Predicate<EncodedOperation> property) {
+        for (Operation operation : operations) {
+            if (operation instanceof EncodedOperation encoded && property.test(encoded)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns how many counters stand for the results, in remembered requests and in messages between nodes. */

@@ -18,8 +18,10 @@ import org.jspecify.annotations.Nullable;
  * @param origin who chose the name
  * @param name the name under which the request is remembered
  * @param mark two requests with the same name are the same request if their marks are equal
+ * @param isLocal whether no copy of the request has left this node, so that none can arrive late. Such a request needs
+ *     no row if it changes nothing
  */
-public record RequestId(Origin origin, byte[] name, byte[] mark) {
+public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal) {
 
     /** Ends the user in the name of a request. No name contains it. */
     static final char USER_END = 0;
@@ -51,6 +53,15 @@ public record RequestId(Origin origin, byte[] name, byte[] mark) {
         public static @Nullable Origin of(int number) {
             return number == CLIENT.number ? CLIENT : number == NODE.number ? NODE : null;
         }
+    }
+
+    public RequestId(Origin origin, byte[] name, byte[] mark) {
+        this(origin, name, mark, false);
+    }
+
+    /** Returns this name for a request that stays on this node, or for one that leaves it. */
+    public RequestId local(boolean stays) {
+        return new RequestId(origin, name, mark, stays);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Result;
 import dev.varve.commands.users.User;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -7,7 +8,9 @@ import dev.varve.storage.format.Frames;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +49,15 @@ public record RequestRecord(
     private static final byte COMMITTED = 1;
     private static final byte REFUSED = 2;
     private static final byte COUNTED = 3;
+    private static final byte REPLIED = 4;
+
+    /** A row remembers results up to this size. */
+    static final int RESULT_BYTES_MAX = 1 << 20;
+
+    /** The same while the disk is full, when rows use the reserve for deletes. */
+    static final int RESULT_BYTES_WITHOUT_SPACE_MAX = 256;
+
+    private static final int RESULT_HEAD_BYTES = 1 + Long.BYTES + Integer.BYTES;
 
     /** A row has no room for more counters. */
     static final int COUNTERS_MAX = 255;
@@ -57,8 +69,9 @@ public record RequestRecord(
      * @param failedCondition the index of the condition that did not hold, or -1 if the write was committed
      * @param currentRevision the revision that the answer gave for the key of that condition
      * @param counters the counters of the answer; none if there were more than {@value #COUNTERS_MAX}
+     * @param results the results of encoded operations; none if they were too large
      */
-    record Earlier(byte[] mark, int failedCondition, long currentRevision, long[] counters) {}
+    record Earlier(byte[] mark, int failedCondition, long currentRevision, long[] counters, List<Result> results) {}
 
     /** Returns the generation of a point in log time. */
     static long generation(long timeMicros) {
@@ -145,6 +158,30 @@ public record RequestRecord(
         return new RequestRecord(generation, key, counted.put(id.mark()).array(), forgets, slot, former);
     }
 
+    /** Returns the row for an answer with results. If their values have more than so many bytes, it remembers none. */
+    RequestRecord replying(RequestId id, List<Result> results, int bytesMax) {
+        long bytes = 0;
+        for (Result result : results) {
+            bytes += result.value() == null ? 0 : result.value().length;
+        }
+        if (Math.max(bytes, results.size()) > bytesMax) {
+            return this;
+        }
+        ByteBuffer row = ByteBuffer.allocate(
+                        1 + Integer.BYTES + RESULT_HEAD_BYTES * results.size() + (int) bytes + id.mark().length)
+                .put(REPLIED)
+                .putInt(results.size());
+        for (Result result : results) {
+            Result.Failure failure = result.failure();
+            byte[] reply = result.value();
+            row.put((byte) (failure == null ? 0 : failure.number()))
+                    .putLong(result.number())
+                    .putInt(reply == null ? -1 : reply.length)
+                    .put(reply == null ? NOTHING : reply);
+        }
+        return new RequestRecord(generation, key, row.put(id.mark()).array(), forgets, slot, former);
+    }
+
     /** Returns this row, replacing the given row of the slot. */
     RequestRecord replacing(byte @Nullable [] row) {
         return new RequestRecord(generation, key, value, forgets, slot, row);
@@ -177,13 +214,28 @@ public record RequestRecord(
             for (int i = 0; i < counters.length; i++) {
                 counters[i] = in.getLong();
             }
-            if (form >= COMMITTED && form <= COUNTED) {
-                return new Earlier(Arrays.copyOfRange(value, in.position(), value.length), failed, revision, counters);
+            List<Result> results = form == REPLIED ? results(in) : List.of();
+            if (form >= COMMITTED && form <= REPLIED) {
+                byte[] mark = Arrays.copyOfRange(value, in.position(), value.length);
+                return new Earlier(mark, failed, revision, counters, results);
             }
         } catch (BufferUnderflowException e) {
             throw unreadable(e);
         }
         throw unreadable(null);
+    }
+
+    private static List<Result> results(ByteBuffer in) {
+        List<Result> results = new ArrayList<>();
+        for (int left = in.getInt(); left > 0; left--) {
+            Result.Failure failure = Result.Failure.of(in.get());
+            long number = in.getLong();
+            int length = in.getInt();
+            byte[] reply = length < 0 ? null : new byte[length];
+            in.get(reply == null ? NOTHING : reply);
+            results.add(new Result(failure, number, reply));
+        }
+        return results;
     }
 
     private static IllegalStateException unreadable(@Nullable Throwable cause) {

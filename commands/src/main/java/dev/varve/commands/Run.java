@@ -6,6 +6,7 @@ import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -133,6 +134,8 @@ final class Run {
             return new Outcome.Failed(id.notTheSame());
         } else if (earlier.failedCondition() >= 0) {
             return new Outcome.ConditionFailed(earlier.failedCondition(), earlier.currentRevision());
+        } else if (!earlier.results().isEmpty()) {
+            return new Outcome.Committed(revision, earlier.results());
         }
         return earlier.counters().length == command.increments()
                 ? new Outcome.Committed(revision, command.results(earlier.counters()))
@@ -209,17 +212,17 @@ final class Run {
             if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
                 throw failure(operation, result.failure());
             }
+            if (result.failure() == Result.Failure.SEND_AGAIN) {
+                encodeRefusal(result);
+                return;
+            }
             results.add(result);
             resultBytes += result.value() == null ? 0 : result.value().length;
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
         state.limits().check("return", resultBytes + overhead);
         if (resultBytes > command.resultBytesMax()) {
-            WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times(), false);
-            encode(
-                    new WriteBatch(),
-                    unchanged,
-                    List.of(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null)));
+            encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
         } else {
             WriteBatch changes = new WriteBatch();
             command.changes().mutations().forEach(changes::add);
@@ -228,14 +231,35 @@ final class Run {
         }
     }
 
+    /** Drops the changes of all operations, and gives the command this as its only result. */
+    private void encodeRefusal(Result refusal) {
+        WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times(), false);
+        encode(new WriteBatch(), unchanged, List.of(refusal));
+    }
+
+    /** Returns the row that remembers the results, or null if the request needs none. */
+    private @Nullable RequestRecord row(List<Result> results, boolean changesNothing) {
+        RequestId id = command.request();
+        if (id == null || note == null || (changesNothing && id.isLocal())) {
+            return null;
+        } else if (command.onFailure() == Command.OnFailure.ABORT || command.level() < ClusterLevel.REDIS) {
+            return note.counting(id, command.counters(results));
+        }
+        return note.replying(
+                id,
+                results,
+                state.lacksSpace() ? RequestRecord.RESULT_BYTES_WITHOUT_SPACE_MAX : RequestRecord.RESULT_BYTES_MAX);
+    }
+
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {
-        long computedBytes = Math.max(0, view.writtenBytes() - pending.sizeBytes);
+        boolean changesNothing = changes.isEmpty() && !view.changesRows();
+        RequestRecord row = row(results, changesNothing);
+        long computedBytes =
+                Math.max(0, view.writtenBytes() - pending.sizeBytes) + (row == null ? 0 : row.value().length);
         prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
                 + prior.readBytes
                 + (1 + PendingCommand.LOG_COPIES) * computedBytes);
-        RequestId id = command.request();
-        RequestRecord row = id == null || note == null ? null : note.counting(id, command.counters(results));
-        if (row == null && changes.isEmpty() && !view.changesRows()) {
+        if (row == null && changesNothing) {
             answer = new Outcome.Committed(0, results);
             return;
         }

@@ -54,6 +54,11 @@ public interface StateReader {
     /** Returns whether a key counts as absent from its deadline on, and not only when it has been deleted. */
     boolean hidesOverdue();
 
+    /** Returns whether the disk is full, so that only writes which free space are taken. */
+    default boolean lacksSpace() {
+        return false;
+    }
+
     /** Returns the limits for the values of a write. */
     ValueLimits limits();
 

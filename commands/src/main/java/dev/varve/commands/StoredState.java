@@ -91,6 +91,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public boolean lacksSpace() {
+        return state.lacksSpace();
+    }
+
+    @Override
     public ValueLimits limits() {
         return limits;
     }

@@ -1,7 +1,10 @@
 package dev.varve.redis;
 
 import dev.varve.commands.operations.Numbers;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
@@ -14,13 +17,30 @@ public sealed class Arguments permits Call {
     public static final int KEPT_BYTES_MAX = 1 << 10;
 
     private final byte[][] all;
+    private final Database database;
 
+    /** Creates arguments whose keys are those of the first database. */
     public Arguments(byte[][] all) {
-        this.all = all;
+        this(all, Database.FIRST);
     }
 
-    Arguments(Arguments other) {
-        this(other.all);
+    public Arguments(byte[][] all, Database database) {
+        this.all = all;
+        this.database = database;
+    }
+
+    Arguments(Arguments other, Database database) {
+        this(other.all, database);
+    }
+
+    /** Returns these arguments with the keys of another database. */
+    public Arguments in(Database other) {
+        return new Arguments(all, other);
+    }
+
+    /** The database of the keys. */
+    public Database database() {
+        return database;
     }
 
     /** The number of arguments, the name included. */
@@ -96,36 +116,79 @@ public sealed class Arguments permits Call {
         return number;
     }
 
-    /** Requires the number of the only database. */
-    public void requireDatabase(int index) {
+    /** Returns the database that an argument names. */
+    public Database database(int index) {
         long number = number(index);
         if (number != (int) number) {
             throw new CommandException(
                     "ERR value is out of range, value must between " + Integer.MIN_VALUE + " and " + Integer.MAX_VALUE);
-        } else if (number != 0) {
+        } else if (number < 0 || number >= database.count()) {
             throw new CommandException("ERR DB index is out of range");
         }
+        return Database.of((int) number, database.count());
     }
 
     /**
-     * Returns a key.
+     * Returns the key in the store that an argument names. {@link #bytes} is the name that the client knows.
      *
      * @throws CommandException if it is empty
      */
     public byte[] key(int index) {
-        return checkedKey(all[index]);
+        return database.key(checkedKey(all[index]));
     }
 
     /** Returns the arguments from one index on, which are keys. */
     public List<byte[]> keysFrom(int first) {
-        List<byte[]> keys = List.of(Arrays.copyOfRange(all, first, all.length));
-        keys.forEach(Arguments::checkedKey);
+        List<byte[]> keys = new ArrayList<>(all.length - first);
+        for (int i = first; i < all.length; i++) {
+            keys.add(key(i));
+        }
         return keys;
     }
 
     /** Returns the arguments from one index on. */
     public Arguments from(int first) {
-        return new Arguments(Arrays.copyOfRange(all, first, all.length));
+        return new Arguments(Arrays.copyOfRange(all, first, all.length), database);
+    }
+
+    /** Returns the size of what {@link #encode} writes. */
+    public int encodedBytes() {
+        return Math.toIntExact(2 + Integer.BYTES * (1L + all.length) + all[0].length + sizeBytes());
+    }
+
+    /** Writes the database and the arguments, for another node. */
+    public void encode(ByteBuffer out) {
+        out.put((byte) database.number()).put((byte) database.count()).putInt(all.length);
+        for (byte[] argument : all) {
+            out.putInt(argument.length).put(argument);
+        }
+    }
+
+    /**
+     * Reads what {@link #encode} has written.
+     *
+     * @throws BufferUnderflowException if the bytes are something else
+     */
+    public static Arguments decode(ByteBuffer in) {
+        int number = in.get();
+        int count = in.get();
+        byte[][] all = new byte[length(in, in.remaining() / Integer.BYTES)][];
+        if (all.length == 0 || number < 0 || number >= count || count > Database.COUNT) {
+            throw new BufferUnderflowException();
+        }
+        for (int i = 0; i < all.length; i++) {
+            all[i] = new byte[length(in, in.remaining())];
+            in.get(all[i]);
+        }
+        return new Arguments(all, Database.of(number, count));
+    }
+
+    private static int length(ByteBuffer in, int max) {
+        int length = in.getInt();
+        if (length < 0 || length > max) {
+            throw new BufferUnderflowException();
+        }
+        return length;
     }
 
     private static byte[] checkedKey(byte[] key) {

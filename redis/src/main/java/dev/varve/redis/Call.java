@@ -8,27 +8,27 @@ import org.jspecify.annotations.Nullable;
 /** One call of a command: its arguments, its database, and the view of the keys. */
 public final class Call extends Arguments {
 
-    private final Database database;
     private final KeyView view;
+    private final RedisNode node;
 
+    /** Creates a call outside a server. */
     public Call(Arguments arguments, Database database, KeyView view) {
-        super(arguments);
-        this.database = database;
+        this(arguments, database, view, new RedisNode());
+    }
+
+    public Call(Arguments arguments, Database database, KeyView view, RedisNode node) {
+        super(arguments, database);
         this.view = view;
+        this.node = node;
     }
 
     public KeyView view() {
         return view;
     }
 
-    public Database database() {
-        return database;
-    }
-
-    /** Returns the key in the store that an argument names. {@link #bytes} is the name that the client knows. */
-    @Override
-    public byte[] key(int index) {
-        return database.key(super.key(index));
+    /** The node that runs the command. For a write, this is the leader. */
+    public RedisNode node() {
+        return node;
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.varve.redis;
 
+import java.util.Locale;
+
 /** A command that cannot be carried out. The message is the reply, which begins with a word in capitals. */
 public final class CommandException extends RuntimeException {
 
@@ -50,6 +52,12 @@ public final class CommandException extends RuntimeException {
     public static CommandException arity(String command) {
         String reason = "wrong number of arguments for '" + command + "' command";
         return new CommandException(command.equals("exec") ? ABORTED + "because of: " + reason : "ERR " + reason);
+    }
+
+    /** Refuses the second argument of a command, which is named in small letters. */
+    public static CommandException unknownSubcommand(Arguments arguments, String command) {
+        return new CommandException("ERR unknown subcommand '" + arguments.shown(1) + "'. Try "
+                + command.toUpperCase(Locale.ROOT) + " HELP.");
     }
 
     public static CommandException expireTime(String command) {

@@ -1,8 +1,10 @@
 package dev.varve.redis;
 
+import dev.varve.storage.KeyRange;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 
 /** A numbered database. Key {@code k} of database 3 is {@code @redis-db/3/k} in the store; database 0 has no prefix. */
@@ -13,21 +15,55 @@ public final class Database {
     /** The beginning of the keys of all databases but the first. */
     public static final String PREFIX = "@redis-db/";
 
-    private static final List<Database> ALL =
-            IntStream.range(0, COUNT).mapToObj(Database::new).toList();
+    private static final KeyRange OTHERS = KeyRange.prefix(PREFIX.getBytes(StandardCharsets.US_ASCII));
 
-    public static final Database FIRST = ALL.getFirst();
+    /** By the number of databases of the server, less one, and by their own number. */
+    private static final List<List<Database>> ALL = IntStream.rangeClosed(1, COUNT)
+            .mapToObj(count -> IntStream.range(0, count)
+                    .mapToObj(number -> new Database(number, count))
+                    .toList())
+            .toList();
+
+    public static final Database FIRST = of(0);
 
     private final int number;
+    private final int count;
     private final byte[] prefix;
 
-    private Database(int number) {
+    private Database(int number, int count) {
         this.number = number;
+        this.count = count;
         this.prefix = (number == 0 ? "" : PREFIX + number + "/").getBytes(StandardCharsets.US_ASCII);
     }
 
     public static Database of(int number) {
-        return ALL.get(number);
+        return of(number, COUNT);
+    }
+
+    /** Returns a database of a server that has so many. If it has only one, that is the whole store. */
+    public static Database of(int number, int count) {
+        return ALL.get(count - 1).get(number);
+    }
+
+    /** The number of databases of the server. */
+    public int count() {
+        return count;
+    }
+
+    /** Returns the ranges of the keys whose names begin with these bytes, in order. */
+    public List<KeyRange> ranges(byte[] beginning) {
+        KeyRange all = beginning.length == 0 && number == 0 ? KeyRange.all() : KeyRange.prefix(key(beginning));
+        if (number != 0 || count == 1) {
+            return List.of(all);
+        }
+        byte[] others = Objects.requireNonNull(OTHERS.start());
+        int common = Math.min(beginning.length, others.length);
+        if (!Arrays.equals(beginning, 0, common, others, 0, common)) {
+            return List.of(all);
+        }
+        return common == others.length
+                ? List.of()
+                : List.of(new KeyRange(all.start(), others), new KeyRange(OTHERS.end(), all.end()));
     }
 
     public int number() {

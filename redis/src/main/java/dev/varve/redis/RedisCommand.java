@@ -28,7 +28,9 @@ public record RedisCommand(
         /** Removes what it returns, so that its reply must survive a change of the leader. */
         TAKES,
         /** Scripts may not call it. */
-        NO_SCRIPT
+        NO_SCRIPT,
+        /** Is in Redis's category of commands that can be slow or destructive. */
+        DANGEROUS
     }
 
     /** Carries out a command. It knows nothing of threads, disks or replication. */

@@ -22,6 +22,11 @@ public final class RedisCommands {
         add(SortedSetRanges.family());
         add(SortedSetCombinations.family());
         add(Sort.family());
+        add(GeneralCommands.family());
+        add(KeyCommands.family());
+        add(KeySearch.family());
+        add(ObjectCommands.family());
+        add(StringCommands.family());
     }
 
     private RedisCommands() {}

@@ -38,6 +38,10 @@ public interface ReplyWriter {
     /** Writes text for people, with the three letters of its format. */
     void verbatim(String format, byte[] text);
 
+    default void verbatim(String text) {
+        verbatim("txt", text.getBytes(StandardCharsets.UTF_8));
+    }
+
     /** Writes that there is no value. */
     void nil();
 

@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.redis.RedisNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
@@ -52,7 +53,12 @@ final class ClientPorts {
      * @param tls the TLS settings of new connections; null if the server has no certificate
      * @throws StartupException if a port cannot be opened. All ports are then closed again
      */
-    ClientPorts(ServerOptions options, Environment environment, ReadPool pool, @Nullable Supplier<SslContext> tls) {
+    ClientPorts(
+            ServerOptions options,
+            Environment environment,
+            ReadPool pool,
+            RedisNode node,
+            @Nullable Supplier<SslContext> tls) {
         this.options = options;
         this.environment = environment;
         this.pool = pool;
@@ -84,6 +90,7 @@ final class ClientPorts {
                                     security(address, tls),
                                     limits,
                                     options,
+                                    node,
                                     version(),
                                     environment.wallClock(),
                                     environment.random()));

@@ -1,6 +1,7 @@
 package dev.varve.server;
 
 import dev.varve.commands.users.Right;
+import dev.varve.redis.RedisNode;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.RestartingNode;
@@ -106,14 +107,15 @@ public final class VarveServer implements AutoCloseable {
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
-        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse);
+        RedisNode redis = new RedisNode();
+        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis);
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads());
         ClientPorts ports = null;
         ServedStore served = null;
         try {
             ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
-            ports = new ClientPorts(options, environment, pool, certificates.http());
+            ports = new ClientPorts(options, environment, pool, redis, certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();

@@ -11,10 +11,12 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes keys for clients, whatever the protocol. Thread-safe. */
@@ -23,6 +25,9 @@ public final class KeyValueService {
     private final ServedStore served;
     private final ReadPool pool;
     private final SizeLimits limits;
+
+    /** A level never falls. */
+    private volatile boolean hasRedisLevel;
 
     /**
      * A service on a store.
@@ -48,6 +53,30 @@ public final class KeyValueService {
     /** The durability that a write gets if it asks for this one: never less. */
     public Durability durability(Durability asked) {
         return served.durability(asked);
+    }
+
+    /**
+     * Returns whether the data have {@link ClusterLevel#REDIS}. A follower knows that when it has applied the entry, or
+     * when one of its own writes has needed the level.
+     */
+    public boolean hasRedisLevel() {
+        if (!hasRedisLevel && level(ServedStore::level) >= ClusterLevel.REDIS) {
+            hasRedisLevel = true;
+        }
+        return hasRedisLevel;
+    }
+
+    /** See {@link ServedStore#freeLevel}. */
+    public int freeLevel() {
+        return level(ServedStore::freeLevel);
+    }
+
+    private int level(ToIntFunction<ServedStore> level) {
+        try {
+            return level.applyAsInt(served);
+        } catch (StoreException e) { // The store is being replaced. The next request to it says so.
+            return 0;
+        }
     }
 
     // ---- Writes ----
@@ -77,7 +106,12 @@ public final class KeyValueService {
                 name == null ? command : command.named(RequestId.ofClient(name, command)),
                 durability == null ? Durability.MAJORITY : durability,
                 terms.deadlineNanos(),
-                ended -> tell(caller, !command.operations().isEmpty(), ended, outcome));
+                ended -> {
+                    if (!hasRedisLevel && ended instanceof Outcome.Committed && command.level() >= ClusterLevel.REDIS) {
+                        hasRedisLevel = true;
+                    }
+                    tell(caller, !command.operations().isEmpty(), ended, outcome);
+                });
     }
 
     private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
@@ -126,13 +160,13 @@ public final class KeyValueService {
     }
 
     /**
-     * Reads the keys that begin with a prefix and that the caller may read. Others are left out.
+     * Reads the keys in the ranges of the reader that the caller may read. Others are left out.
      *
      * @param cursor 0 for all keys, or a {@linkplain #cursor cursor} of any node for those that follow its key
      */
-    public void keys(Caller caller, byte[] prefix, long cursor, ReadTerms terms, KeysReader reader) {
+    public void keys(Caller caller, long cursor, ReadTerms terms, KeysReader reader) {
         if (cursor == 0) {
-            keys(caller, prefix, null, terms, reader);
+            keys(caller, null, terms, reader);
             return;
         }
         Executor suspended = reader.suspend();
@@ -146,7 +180,7 @@ public final class KeyValueService {
                                 reader.failed(
                                         new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, "invalid cursor"));
                             } else {
-                                keys(caller, prefix, key, terms, reader);
+                                keys(caller, key, terms, reader);
                             }
                         }));
     }
@@ -161,14 +195,14 @@ public final class KeyValueService {
         return served.cursors().advance(caller.name(), former, key);
     }
 
-    private void keys(Caller caller, byte[] prefix, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
+    private void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
         read(
                 caller,
                 terms,
                 reader,
                 reading -> reading.whenTimeIsLogged(() -> {
                     ReadableKeys keys =
-                            new ReadableKeys(reading, caller.current().user(), prefix, after);
+                            new ReadableKeys(reading, caller.current().user(), reader.ranges(), after);
                     pool.run(reader, new KeysRead(keys, terms, reader, served::nanos));
                 }));
     }

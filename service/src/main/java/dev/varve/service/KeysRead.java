@@ -27,7 +27,7 @@ final class KeysRead implements ReadPool.Step {
         try {
             long begin = ticker.getAsLong();
             terms.requireTime(begin);
-            while (keys.hasNext() && reader.key(keys.next())) {
+            while (keys.next() && reader.key(keys.key(), keys::type)) {
                 if (ticker.getAsLong() - begin > TURN_NANOS) {
                     goesOn = true;
                     return null;

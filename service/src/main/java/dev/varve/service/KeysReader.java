@@ -1,14 +1,23 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.KeyType;
+import dev.varve.storage.KeyRange;
+import java.util.List;
+import java.util.function.Supplier;
+
 /** Receives keys without their values, on threads that may wait for the disk, one thread at a time. */
 public interface KeysReader extends ReadRequest {
+
+    /** Returns the ranges of the keys, in order. Called once, when the state of the store is new enough. */
+    List<KeyRange> ranges();
 
     /**
      * Receives the next key. Keys come in order, as of one revision for each right of the caller.
      *
+     * @param type reads the type of the key; valid only during the call
      * @return false if the reader does not take this key, and wants no more
      */
-    boolean key(byte[] key);
+    boolean key(byte[] key, Supplier<KeyType> type);
 
     /**
      * There are no more keys, or the reader wants no more.

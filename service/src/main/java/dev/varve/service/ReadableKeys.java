@@ -1,91 +1,101 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
-import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Iterates over the keys that a user may read, in order. Each call may wait for the disk. Not thread-safe. */
-final class ReadableKeys implements Iterator<byte[]>, AutoCloseable {
+final class ReadableKeys implements AutoCloseable {
 
     private final Reading reading;
-    private final Iterator<byte[]> prefixes;
-    private final byte @Nullable [] after;
-    private @Nullable RangeEntries entries;
-    private byte @Nullable [] next;
+    private final Iterator<KeyRange> ranges;
+
+    private @Nullable StoredCursor cursor;
 
     /**
-     * @param prefix the beginning of all keys
+     * @param within ranges in order, without overlaps
      * @param after only keys that follow this one; null for all
      */
-    ReadableKeys(Reading reading, User user, byte[] prefix, byte @Nullable [] after) {
+    ReadableKeys(Reading reading, User user, List<KeyRange> within, byte @Nullable [] after) {
+        List<KeyRange> readable = new ArrayList<>();
+        List<byte[]> prefixes = prefixes(user);
+        for (KeyRange range : within) {
+            for (byte[] prefix : prefixes) {
+                KeyRange common = intersection(after == null ? range : range.after(after), KeyRange.prefix(prefix));
+                if (!common.isEmpty()) {
+                    readable.add(common);
+                }
+            }
+        }
         this.reading = reading;
-        this.prefixes = prefixes(user, prefix).iterator();
-        this.after = after;
+        this.ranges = readable.iterator();
     }
 
-    /** Returns the prefixes of the user's rights within another prefix, in order and without overlaps. */
-    private static List<byte[]> prefixes(User user, byte[] within) {
+    /** Returns the prefixes of the user's rights, in order and without overlaps. */
+    private static List<byte[]> prefixes(User user) {
         TreeSet<byte[]> all = new TreeSet<>(Arrays::compareUnsigned);
         for (Right right : user.rights()) {
-            if (right.kind() == Right.Kind.MONITOR) {
-                continue;
-            }
-            if (beginsWith(within, right.prefix())) {
-                all.add(within);
-            } else if (beginsWith(right.prefix(), within)) {
+            if (right.kind() != Right.Kind.MONITOR) {
                 all.add(right.prefix());
             }
         }
         List<byte[]> found = new ArrayList<>();
         for (byte[] prefix : all) {
-            if (!user.disabled() && (found.isEmpty() || !beginsWith(prefix, found.getLast()))) {
+            if (!user.disabled()
+                    && (found.isEmpty() || !KeyRange.prefix(found.getLast()).contains(prefix))) {
                 found.add(prefix);
             }
         }
         return found;
     }
 
-    private static boolean beginsWith(byte[] key, byte[] prefix) {
-        return key.length >= prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
+    private static KeyRange intersection(KeyRange one, KeyRange other) {
+        byte[] start = Arrays.compareUnsigned(one.start(), other.start()) >= 0 ? one.start() : other.start();
+        byte[] end = other.end();
+        KeyRange from = new KeyRange(start, one.end());
+        return end == null ? from : from.before(end);
     }
 
-    @Override
-    public boolean hasNext() {
-        while (next == null) {
-            if (entries != null && entries.next()) {
-                next = entries.key();
-            } else if (prefixes.hasNext()) {
-                close();
-                entries = new RangeEntries(
-                        reading, RangeQuery.prefix(prefixes.next()).keysOnly().after(after));
-            } else {
+    /** Moves to the next key; returns false if there is none. */
+    boolean next() {
+        while (cursor == null || !cursor.next()) {
+            close();
+            if (!ranges.hasNext()) {
                 return false;
+            }
+            try (Snapshot now = reading.snapshot()) {
+                cursor = StoredKeys.of(now).keys(ranges.next(), Order.ASCENDING, false);
             }
         }
         return true;
     }
 
-    @Override
-    public byte[] next() {
-        byte[] key = hasNext() ? next : null;
-        if (key == null) {
-            throw new NoSuchElementException();
-        }
-        next = null;
-        return key;
+    byte[] key() {
+        return Objects.requireNonNull(cursor).key();
+    }
+
+    KeyType type() {
+        StoredCursor at = Objects.requireNonNull(cursor);
+        return at.isHead() ? Objects.requireNonNull(KeyType.of(at.value()[1])) : KeyType.STRING;
     }
 
     @Override
     public void close() {
-        if (entries != null) {
-            entries.close();
-            entries = null;
+        if (cursor != null) {
+            cursor.close();
+            cursor = null;
         }
     }
 }

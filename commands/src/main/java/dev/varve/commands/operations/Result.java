@@ -37,7 +37,12 @@ public record Result(@Nullable Failure failure, long number, byte @Nullable [] v
          */
         RESULTS_TOO_LARGE(6),
         /** The operation needs a string, and the key holds a collection. */
-        WRONG_TYPE(7);
+        WRONG_TYPE(7),
+        /**
+         * An {@link EncodedOperation} must be sent again, alone and complete. None of the command's operations has
+         * taken effect, and this is its only result.
+         */
+        SEND_AGAIN(8);
 
         private final int number;
 

@@ -3,6 +3,8 @@ package dev.varve.replication.group;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -27,7 +29,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A command that was certainly not accepted, because the leader is changing, waits here and goes to the next leader.
  * Its client does not notice. A command with an unknown outcome is also sent again if it has a name, because the leader
  * recognises a repetition by its name. A forwarded command without a name gets one of this node's
- * {@link ForwardingSlots}. Otherwise, or at its deadline, the outcome is reported as unknown.
+ * {@link ForwardingSlots}. So does a command on the leader's own node that
+ * {@linkplain EncodedOperation#needsName needs a name}. Otherwise, or at its deadline, the outcome is reported as
+ * unknown.
  *
  * <p>Waiting commands are in order of arrival. Later commands queue behind them.
  *
@@ -59,6 +63,12 @@ public final class CommandRouter {
      * A command that waits for a leader is failed this long before its deadline, so that the answer arrives in time.
      */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** See {@link EncodedOperation#isRepeatedUntilKnown}. Request rows last for at least an hour. */
+    private static final long REPEATED_NANOS = TimeUnit.MINUTES.toNanos(30);
+
+    /** How long each of those repetitions waits for its answer. */
+    private static final long REPETITION_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Ways ways;
     private final Ticker ticker;
@@ -138,7 +148,7 @@ public final class CommandRouter {
     private final class Routed implements Consumer<Outcome>, Arrival {
 
         private Command command;
-        private final long deadlineNanos;
+        private long deadlineNanos;
         private final Consumer<Outcome> callback;
         private final long sizeBytes;
 
@@ -173,9 +183,17 @@ public final class CommandRouter {
             }
         }
 
+        /** Records that the command may have been applied. */
+        private void doubt(StoreException why) {
+            if (ambiguity == null && command.has(EncodedOperation::isRepeatedUntilKnown)) {
+                deadlineNanos = ticker.nanos() + REPEATED_NANOS;
+            }
+            ambiguity = why;
+        }
+
         private void failed(StoreException failure) {
             if (failure.outcomeUnknown() && command.request() != null) {
-                ambiguity = failure;
+                doubt(failure);
             }
             if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
                 await(this);
@@ -205,9 +223,9 @@ public final class CommandRouter {
                 return;
             }
             if (!unsent) {
-                ambiguity = new StoreException(
+                doubt(new StoreException(
                         Kind.OUTCOME_UNKNOWN,
-                        "the leader did not answer a forwarded write, which may have been applied: " + why);
+                        "the leader did not answer a forwarded write, which may have been applied: " + why));
             }
             await(this);
         }
@@ -226,11 +244,11 @@ public final class CommandRouter {
 
     /** Submits a command; see {@link ServedStore#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        if (parked.get() == 0 && ways.leadsHere()) {
-            ways.decide(command, new Routed(command, deadlineNanos, callback));
+        Routed routed = new Routed(command, deadlineNanos, callback);
+        if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {
+            ways.decide(routed.command, routed);
             return;
         }
-        Routed routed = new Routed(command, deadlineNanos, callback);
         StoreException refusal = null;
         lock.lock();
         try {
@@ -389,7 +407,7 @@ public final class CommandRouter {
                 String leader = ways.leader();
                 boolean here = ways.leadsHere();
                 Routed next = waiting.isEmpty() ? null : waiting.firstEntry().getValue();
-                if (next == null || refusing || (!here && (leader == null || isFull(next) || !hasName(next)))) {
+                if (next == null || refusing || (!here && (leader == null || isFull(next))) || !hasName(next, here)) {
                     if (next != null) {
                         retryLater();
                     }
@@ -419,10 +437,17 @@ public final class CommandRouter {
                 || (!forwarded.isEmpty() && forwardedBytes + next.sizeBytes > FORWARDED_BYTES_MAX);
     }
 
-    /** Gives the command a name if it has none. Returns false if no slot is free. */
-    @GuardedBy("lock")
-    private boolean hasName(Routed next) {
-        if (next.command.request() != null) {
+    /**
+     * Gives the command a name if it needs one. Returns false if no slot is free.
+     *
+     * @param here whether this node decides it
+     */
+    private boolean hasName(Routed next, boolean here) {
+        RequestId name = next.command.request();
+        if (name != null && name.isLocal() && !here) {
+            next.command = next.command.named(name.local(false));
+        }
+        if (name != null || (here && !next.command.has(EncodedOperation::needsName))) {
             return true;
         }
         ForwardingSlots.Slot slot = slots.take();
@@ -430,7 +455,7 @@ public final class CommandRouter {
             return false;
         }
         next.slot = slot;
-        next.command = next.command.named(slot.id());
+        next.command = next.command.named(slot.id().local(here));
         return true;
     }
 
@@ -444,7 +469,11 @@ public final class CommandRouter {
 
     @GuardedBy("lock")
     private void send(@Nullable String leader, Routed next) {
-        long leftMillis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(next.deadlineNanos - ticker.nanos()));
+        long leftNanos = next.deadlineNanos - ticker.nanos();
+        if (next.command.has(EncodedOperation::isRepeatedUntilKnown)) {
+            leftNanos = Math.min(leftNanos, REPETITION_NANOS);
+        }
+        long leftMillis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(leftNanos));
         try {
             ways.forward(String.valueOf(leader), next.command, (int) Math.min(leftMillis, Integer.MAX_VALUE), next);
         } catch (RuntimeException | Error e) { // As in route(). Its callback must not run under the lock.

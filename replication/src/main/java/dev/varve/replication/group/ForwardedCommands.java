@@ -3,6 +3,7 @@ package dev.varve.replication.group;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.transport.CallHandler;
 import java.util.ArrayDeque;
@@ -27,6 +28,7 @@ public final class ForwardedCommands {
     private final LeaderSequencer decisions;
     private final LongSupplier applied;
     private final ReadRounds.Delay delay;
+    private final EncodedOperation.Decoder decoder;
 
     @GuardedBy("this")
     private final Deque<Early> waiting = new ArrayDeque<>();
@@ -38,7 +40,9 @@ public final class ForwardedCommands {
     private record Early(Command command, CallHandler.Reply reply) {}
 
     /** @param applied returns the last revision that this node has applied */
-    public ForwardedCommands(LeaderSequencer decisions, LongSupplier applied, ReadRounds.Delay delay) {
+    public ForwardedCommands(
+            LeaderSequencer decisions, LongSupplier applied, ReadRounds.Delay delay, EncodedOperation.Decoder decoder) {
+        this.decoder = decoder;
         this.decisions = decisions;
         this.applied = applied;
         this.delay = delay;
@@ -46,7 +50,7 @@ public final class ForwardedCommands {
 
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
-        Command command = CommandCodec.decode(body).command();
+        Command command = CommandCodec.decode(body, decoder).command();
         synchronized (this) {
             if (!waiting.isEmpty() || isEarly(command)) {
                 waiting.add(new Early(command, reply));

@@ -9,6 +9,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.StoredState;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
@@ -90,6 +91,7 @@ public final class ReplicatedStore {
             RaftProposer.Admission admission,
             RaftProposer.Watch watch,
             Users users,
+            EncodedOperation.Decoder decoder,
             Executor coldReads) {
         this.store = store;
         this.replica = replica;
@@ -115,7 +117,8 @@ public final class ReplicatedStore {
         transport.onLargeMessage(sequencer::countCopy);
         transport.handle(MessageIds.TIME, time::asked);
         transport.handle(
-                MessageIds.FORWARD, new ForwardedCommands(decisions, store::revision, transport::schedule)::asked);
+                MessageIds.FORWARD,
+                new ForwardedCommands(decisions, store::revision, transport::schedule, decoder)::asked);
     }
 
     private static PreparedWrite refuse(

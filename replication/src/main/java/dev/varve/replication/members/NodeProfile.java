@@ -1,5 +1,6 @@
 package dev.varve.replication.members;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.storage.format.ClusterLevel;
 import java.time.Instant;
 import java.util.List;
@@ -11,11 +12,13 @@ import java.util.function.Supplier;
  * @param maxLevel the highest {@link ClusterLevel} to which this node lets its cluster rise. A level that this version
  *     does not know counts as the highest one that it knows
  * @param certificates returns the certificates in use, which change when they are renewed; called on any thread
+ * @param decoder reads the operations of higher modules that other nodes forward
  */
-public record NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates) {
+public record NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates, EncodedOperation.Decoder decoder) {
 
     /** No limit of the level, and no certificate. */
-    public static final NodeProfile DEFAULT = new NodeProfile(ClusterLevel.HIGHEST, List::of);
+    public static final NodeProfile DEFAULT =
+            new NodeProfile(ClusterLevel.HIGHEST, List::of, EncodedOperation.Decoder.NONE);
 
     /**
      * A certificate in use.

@@ -6,6 +6,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.storage.KeyRange;
@@ -116,7 +117,7 @@ public final class CommandCodec {
      *
      * @throws IllegalArgumentException if the bytes are not a command
      */
-    public static Forwarded decode(byte[] body) {
+    public static Forwarded decode(byte[] body, EncodedOperation.Decoder decoder) {
         BodyReader in = new BodyReader(body);
         int timeoutMillis = in.i32();
         Write write = new Write();
@@ -140,7 +141,7 @@ public final class CommandCodec {
                 case DELETE_RANGE -> write.deleteRange(new KeyRange(bound(in), bound(in)));
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
                 case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
-                case TRANSACTION -> transaction = OperationCodec.readOperations(in);
+                case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }

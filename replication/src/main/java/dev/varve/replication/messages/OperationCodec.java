@@ -2,6 +2,7 @@ package dev.varve.replication.messages;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -26,6 +27,7 @@ final class OperationCodec {
     private static final int DELETE_ALL = 9;
     private static final int EXPIRE = 10;
     private static final int COPY = 11;
+    private static final int ENCODED = 12;
 
     private OperationCodec() {}
 
@@ -70,12 +72,13 @@ final class OperationCodec {
                             .shortBytes(copy.to())
                             .u8(copy.moves() ? 1 : 0)
                             .u8(copy.replaces() ? 1 : 0);
+                case EncodedOperation encoded -> out.u8(ENCODED).longBytes(encoded.encode());
                 default -> throw new IllegalArgumentException("nodes do not send this operation: " + operation);
             }
         }
     }
 
-    static List<Operation> readOperations(BodyReader in) {
+    static List<Operation> readOperations(BodyReader in, EncodedOperation.Decoder decoder) {
         List<Operation> operations = new ArrayList<>();
         for (int left = in.i32(); left > 0; left--) {
             int kind = in.u8();
@@ -101,6 +104,7 @@ final class OperationCodec {
                             new Operation.Expire(
                                     in.shortBytes(), expiry(in), WireNames.DEADLINES.constant(in.text()), optional(in));
                         case COPY -> new Operation.Copy(in.shortBytes(), in.shortBytes(), in.u8() != 0, in.u8() != 0);
+                        case ENCODED -> decoder.decode(in.longBytes());
                         default -> throw new IllegalArgumentException("unknown kind of operation: " + kind);
                     });
         }

@@ -148,6 +148,7 @@ final class ClusterNode implements ServedStore {
                 members.space(),
                 catchUpRate,
                 known,
+                options.profile().decoder(),
                 coldReads);
         this.users = new ClusterUsers(
                 replica,

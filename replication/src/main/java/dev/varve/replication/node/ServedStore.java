@@ -85,6 +85,11 @@ public interface ServedStore extends AutoCloseable {
         return store().state().clusterLevel();
     }
 
+    /** Returns the highest {@linkplain Command#level level of a command} that does not raise the level of the data. */
+    default int freeLevel() {
+        return level();
+    }
+
     /**
      * Ensures that the cluster may write the formats of a level. Call it before submitting a command that needs them.
      * Never blocks.

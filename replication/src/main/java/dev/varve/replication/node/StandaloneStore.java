@@ -36,6 +36,7 @@ public final class StandaloneStore implements ServedStore {
     private final Environment environment;
     private final LocalSequencer sequencer;
     private final LocalUsers users;
+    private final CommandLevel commandLevel;
     private final ScanCursors cursors;
     private volatile @Nullable String leader;
 
@@ -56,6 +57,8 @@ public final class StandaloneStore implements ServedStore {
         this.environment = store.state().environment();
         this.node = node;
         this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
+        this.commandLevel =
+                new CommandLevel(this::requireLevel, () -> store.state().clusterLevel());
         this.users = new LocalUsers(sequencer);
         this.cursors =
                 new ScanCursors(node, environment, (giver, user, cursor, deadline, callback) -> callback.accept(null));
@@ -81,9 +84,17 @@ public final class StandaloneStore implements ServedStore {
         int level = command.level();
         if (level > profile.maxLevel() && level > store.state().clusterLevel()) {
             callback.accept(new Outcome.Failed(forbidden(level)));
+        } else if (level >= ClusterLevel.REDIS && !commandLevel.isReached(command)) {
+            // Frames show the lower levels themselves, but keys of other Redis databases look like any key.
+            commandLevel.await(command, deadlineNanos, callback, () -> sequencer.submit(command, durability, callback));
         } else {
             sequencer.submit(command, durability, callback);
         }
+    }
+
+    @Override
+    public int freeLevel() {
+        return Math.max(level(), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
     }
 
     private StoreException forbidden(int level) {

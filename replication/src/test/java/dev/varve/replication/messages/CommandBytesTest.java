@@ -7,6 +7,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -96,7 +97,9 @@ class CommandBytesTest {
     private void command(String name, Command command) {
         byte[] bytes = CommandCodec.encode(new CommandCodec.Forwarded(5, command));
         note(name, bytes);
-        assertThat(CommandCodec.encode(CommandCodec.decode(bytes))).as(name).isEqualTo(bytes);
+        assertThat(CommandCodec.encode(CommandCodec.decode(bytes, Decoder.NONE)))
+                .as(name)
+                .isEqualTo(bytes);
     }
 
     private void answers() {

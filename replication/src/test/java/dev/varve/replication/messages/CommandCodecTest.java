@@ -8,6 +8,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -23,8 +24,8 @@ class CommandCodecTest {
 
     @Test
     void aCommandArrivesAsItWasSent() {
-        CommandCodec.Forwarded arrived =
-                CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, SampleCommand.ALL)));
+        CommandCodec.Forwarded arrived = CommandCodec.decode(
+                CommandCodec.encode(new CommandCodec.Forwarded(5, SampleCommand.ALL)), Decoder.NONE);
 
         assertThat(arrived.timeoutMillis()).isEqualTo(5);
         assertThat(arrived.command().conditions()).usingRecursiveComparison().isEqualTo(SampleCommand.ALL.conditions());
@@ -45,7 +46,7 @@ class CommandCodecTest {
                 .add(changes.getFirst())
                 .add(changes.getLast()));
 
-        Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)))
+        Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)), Decoder.NONE)
                 .command();
 
         assertThat(arrived).usingRecursiveComparison().isEqualTo(command);
@@ -73,7 +74,7 @@ class CommandCodecTest {
         operations.forEach(write::add);
         Command command = Commands.of(write);
 
-        Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)))
+        Command arrived = CommandCodec.decode(CommandCodec.encode(new CommandCodec.Forwarded(5, command)), Decoder.NONE)
                 .command();
 
         assertThat(arrived).usingRecursiveComparison().isEqualTo(command);
@@ -111,7 +112,7 @@ class CommandCodecTest {
         for (RequestId name : List.of(
                 RequestId.ofClient(SampleCommand.KEY, SampleCommand.ALL), RequestId.ofNode(-3, 511, 1L << 40))) {
             CommandCodec.Forwarded arrived = CommandCodec.decode(
-                    CommandCodec.encode(new CommandCodec.Forwarded(5, SampleCommand.ALL.named(name))));
+                    CommandCodec.encode(new CommandCodec.Forwarded(5, SampleCommand.ALL.named(name))), Decoder.NONE);
             assertThat(arrived.command().request()).usingRecursiveComparison().isEqualTo(name);
         }
     }
@@ -140,7 +141,7 @@ class CommandCodecTest {
                 continue;
             }
             byte[] cut = Arrays.copyOf(whole, length);
-            assertThatThrownBy(() -> CommandCodec.decode(cut))
+            assertThatThrownBy(() -> CommandCodec.decode(cut, Decoder.NONE))
                     .as("cut to %d bytes", length)
                     .isInstanceOf(IllegalArgumentException.class);
         }

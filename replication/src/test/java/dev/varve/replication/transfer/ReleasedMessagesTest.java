@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.SampleCommand;
 import dev.varve.storage.StoreException;
@@ -30,7 +31,7 @@ class ReleasedMessagesTest {
 
     private static void assertForwarded(Command command, String released) {
         assertThat(CommandCodec.encode(new CommandCodec.Forwarded(5, command))).startsWith(bytes(released));
-        assertThat(CommandCodec.decode(bytes(released)))
+        assertThat(CommandCodec.decode(bytes(released), Decoder.NONE))
                 .usingRecursiveComparison()
                 .isEqualTo(new CommandCodec.Forwarded(5, command));
     }

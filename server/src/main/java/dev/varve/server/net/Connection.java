@@ -115,6 +115,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return true;
     }
 
+    /** Returns how many requests may be unanswered. */
+    protected int unansweredMax() {
+        return PIPELINE_DEPTH;
+    }
+
     /** Returns whether further answers may be made, although the client has not read all earlier ones. */
     protected boolean hasRoomForAnswers() {
         return channel.isWritable();
@@ -218,7 +223,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Returns whether another request may begin. */
     public final boolean canBegin() {
         return !noMoreRequests
-                && unanswered.size() < PIPELINE_DEPTH
+                && unanswered.size() < unansweredMax()
                 && unansweredBytes < PIPELINE_BYTES_MAX
                 && hasRoomForAnswers()
                 && !loop.network().draining();

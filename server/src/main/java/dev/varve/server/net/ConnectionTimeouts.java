@@ -125,7 +125,7 @@ final class ConnectionTimeouts {
     private void checkUnanswered(Connection connection, long now) {
         boolean late = false;
         for (PendingAnswer answer : connection.unanswered()) {
-            if (!answer.answerable() && now - answer.request().deadlineNanos() > 0) {
+            if (!answer.answerable() && answer.isLate(now)) {
                 answer.settle(Refusals.outcomeUnknown());
                 late = true;
             }

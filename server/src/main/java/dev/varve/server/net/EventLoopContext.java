@@ -137,6 +137,7 @@ public final class EventLoopContext {
             answer.previouslyCompleted = null;
             answer.settleByResult();
             network.memory().release(answer.leaseBytes());
+            answer.connection().guard(answer::completed);
             if (answer.connection().markAnswered()) {
                 answered.add(answer.connection());
             }

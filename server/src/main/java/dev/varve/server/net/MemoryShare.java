@@ -1,5 +1,7 @@
 package dev.varve.server.net;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Memory that one connection keeps beyond a request, such as answers that its client has not read. It is a part of the
  * budget for large requests, and never all of it. Used only on the connection's event loop.
@@ -11,6 +13,9 @@ public final class MemoryShare {
 
     private final RequestMemory memory;
     private long heldBytes;
+
+    private MemoryBudget.@Nullable Waiter waiter;
+    private long waits;
 
     public MemoryShare(RequestMemory memory) {
         this.memory = memory;
@@ -38,6 +43,50 @@ public final class MemoryShare {
         }
         heldBytes += more;
         return true;
+    }
+
+    /** Adds bytes to the share, and then runs a task. Waits if there is too little memory. */
+    public void add(long bytes, Connection connection, Runnable then) {
+        MemoryBudget budget = memory.large();
+        long wanted = Math.min(bytes, budget.capacityBytes());
+        if (budget.tryReserve(wanted)) {
+            heldBytes += wanted;
+            then.run();
+            return;
+        }
+        long wait = ++waits;
+        waiter = budget.await(
+                wanted,
+                () -> connection.later(() -> {
+                    if (waits == wait) {
+                        waiter = null;
+                        heldBytes += wanted;
+                        then.run();
+                    } else {
+                        budget.release(wanted);
+                    }
+                }));
+    }
+
+    /** Returns whether {@link #add} waits. */
+    public boolean isWaiting() {
+        return waiter != null;
+    }
+
+    /** Lets {@link #add} pass the queue for memory, and exceed the budget as a growing request may. */
+    public void hurry() {
+        if (waiter != null) {
+            memory.large().hurry(waiter);
+        }
+    }
+
+    /** Ends the wait of {@link #add}, whose task then never runs. */
+    public void cancel() {
+        if (waiter != null) {
+            memory.large().cancel(waiter);
+            waiter = null;
+            waits++;
+        }
     }
 
     /** Frees what the share holds beyond so many bytes. */

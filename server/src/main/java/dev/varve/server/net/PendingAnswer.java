@@ -45,6 +45,14 @@ public abstract class PendingAnswer {
         connection.loop().completed(this);
     }
 
+    /** Called on the event loop after {@link #complete}, before the connection sends its answers. */
+    protected void completed() {}
+
+    /** Returns whether the deadline of a request that has no answer has passed. */
+    protected boolean isLate(long now) {
+        return now - request().deadlineNanos() > 0;
+    }
+
     /** Sets the answer without waiting for {@link #complete}, for refusals and passed deadlines. */
     public final void settle(@Nullable Problem answer) {
         answerable = true;

@@ -35,7 +35,10 @@ final class Backlog {
     /** The memory of {@link #input}. */
     private long inputBytes;
 
-    /** The memory for the reply to a write that has not ended. */
+    /** The memory of decoded commands that wait until the client reads. */
+    private long parkedBytes;
+
+    /** The memory for the replies to the pipeline in flight. */
     private long expectedBytes;
 
     Backlog(RespConnection connection) {
@@ -98,19 +101,36 @@ final class Backlog {
         share.takeFrom(connection.reader());
     }
 
-    /** Reserves memory for the reply to a write, in place of an earlier one. Returns false if there is none. */
-    boolean expect(long bytes, boolean urgent) {
+    /** Reserves memory for the replies to a pipeline, in place of an earlier amount, and then runs a task. */
+    void expect(long bytes, Runnable then) {
         expectedBytes = 0;
-        if (!share.tryHold(neededBytes() + bytes, urgent)) {
-            return false;
-        }
-        expectedBytes = bytes;
-        return true;
+        trim(); // A request that holds memory must not wait for more.
+        share.add(bytes, connection, () -> {
+            expectedBytes = bytes;
+            then.run();
+        });
     }
 
-    /** The expected reply has been written. */
+    boolean awaitsMemory() {
+        return share.isWaiting();
+    }
+
+    /** Lets {@link #expect} pass the queue for memory. */
+    void hurry() {
+        share.hurry();
+    }
+
+    /** The expected replies are about to be written, or will not come. */
     void arrived() {
         expectedBytes = 0;
+        share.cancel();
+    }
+
+    /** Counts the commands that wait until the client reads, in place of earlier ones. False if there is no memory. */
+    boolean park(long bytes) {
+        boolean fits = bytes <= parkedBytes || share.tryHold(neededBytes() + bytes - parkedBytes, false);
+        parkedBytes = fits ? bytes : parkedBytes;
+        return fits;
     }
 
     /** Frees the memory of what has been run or sent. */
@@ -123,11 +143,12 @@ final class Backlog {
     /** Frees everything, because the connection is closed. */
     void close() {
         dropInput();
-        expectedBytes = 0;
+        arrived();
+        parkedBytes = 0;
         share.reduce(0);
     }
 
     private long neededBytes() {
-        return expectedBytes + Math.max(0, inputBytes + connection.unsentBytes() - FREE_BYTES);
+        return expectedBytes + Math.max(0, inputBytes + parkedBytes + connection.unsentBytes() - FREE_BYTES);
     }
 }

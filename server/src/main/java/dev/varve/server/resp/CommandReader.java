@@ -29,6 +29,7 @@ final class CommandReader extends Intake {
     private boolean complete;
 
     private boolean decoding;
+    private long arrivedNanos;
     private boolean backlogDue;
 
     /** The reply to the next command, after which the connection closes; or null. */
@@ -131,17 +132,14 @@ final class CommandReader extends Intake {
         }
         decoding = true;
         try {
-            boolean more = true;
-            while (more && input != null && isWanted()) {
-                more = decodeNext(input);
-                dropEmptyInput();
-            }
+            do {
+                decodeAll();
+            } while (connection.plans().proceed() && input != null && isWanted());
             if (overflow != null && state() == State.HEAD) {
                 overflow.answer();
             }
         } finally {
             decoding = false;
-            connection.plans().submitShared(); // Also after a failure, since their replies hold memory.
         }
         if (state() == State.LINGER || state() == State.CLOSED) {
             releaseInput();
@@ -157,12 +155,27 @@ final class CommandReader extends Intake {
             backlogDue = true;
             connection.readLater(this::takeBacklog);
         }
-        connection.plans().values().proceed(false);
         backlog.trim();
         if (blocksOwnMemory()) {
             hurry();
         }
         connection.setReading(readsSocket());
+    }
+
+    private void decodeAll() {
+        boolean more = input != null && isWanted();
+        arrivedNanos = more ? connection.loop().now() : arrivedNanos;
+        while (more && input != null && isWanted()) {
+            more = decodeNext(input);
+            dropEmptyInput();
+        }
+    }
+
+    /** Returns when the current command began. Commands that are decoded together share one look at the clock. */
+    long startNanos() {
+        return decoding && state() == State.WORK
+                ? arrivedNanos
+                : connection.loop().now();
     }
 
     /** Returns whether the current command waits for memory, while later commands or a transaction hold some. */
@@ -238,6 +251,10 @@ final class CommandReader extends Intake {
 
     /** Reserves memory for a command that is not small, before its arguments are read. */
     private void allocate() {
+        if (leaseBytes() == 0 && connection.plans().hasReads()) { // They could wait for the memory that it holds.
+            whenFirst(this::allocate);
+            return;
+        }
         long bytes = decoder.memoryBytes();
         request = request == null ? connection.newRequest() : request;
         if (connection.server().tooLarge("the command", decoder.bytes(), bytes) != null) {

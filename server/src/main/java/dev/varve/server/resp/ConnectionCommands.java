@@ -2,6 +2,9 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.GeneralCommands;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
 import dev.varve.service.ServiceException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -27,7 +30,7 @@ final class ConnectionCommands {
             throw CommandException.syntax();
         }
         login(connection, arguments.text(arguments.size() - 1));
-        connection.answer(request, RespWriter::ok);
+        connection.answer(request, ReplyWriter::ok);
     }
 
     private static void login(RespConnection connection, String secret) {
@@ -72,7 +75,7 @@ final class ConnectionCommands {
             out.bulk("server");
             out.bulk("redis");
             out.bulk("version");
-            out.bulk(ServerCommands.REDIS_VERSION);
+            out.bulk(GeneralCommands.REDIS_VERSION);
             out.bulk("proto");
             out.integer(version ? 3 : 2);
             out.bulk("id");
@@ -101,35 +104,24 @@ final class ConnectionCommands {
 
     // ---- Others ----
 
-    static Plan ping(RespConnection connection, Arguments arguments) {
-        if (arguments.size() > 2) {
-            throw CommandException.arity("ping");
-        }
-        return Plan.reply(arguments.size() == 1 ? out -> out.simple("PONG") : out -> out.bulk(arguments.bytes(1)));
-    }
-
-    static Plan echo(RespConnection connection, Arguments arguments) {
-        return Plan.reply(out -> out.bulk(arguments.bytes(1)));
-    }
-
     static Plan select(RespConnection connection, Arguments arguments) {
-        arguments.requireDatabase(1);
-        return Plan.reply(RespWriter::ok);
+        connection.session().select(arguments.database(1));
+        return Plan.reply(ReplyWriter::ok);
     }
 
     static Plan readonly(RespConnection connection, Arguments arguments) {
         connection.session().setReadsOwnCopy(true);
-        return Plan.reply(RespWriter::ok);
+        return Plan.reply(ReplyWriter::ok);
     }
 
     static Plan readwrite(RespConnection connection, Arguments arguments) {
         connection.session().setReadsOwnCopy(false);
-        return Plan.reply(RespWriter::ok);
+        return Plan.reply(ReplyWriter::ok);
     }
 
     static void quit(RespConnection connection, Request request, Arguments arguments) {
         connection.takeNoMore();
-        connection.answer(request, RespWriter::ok);
+        connection.answer(request, ReplyWriter::ok);
     }
 
     static void reset(RespConnection connection, Request request, Arguments arguments) {
@@ -147,15 +139,15 @@ final class ConnectionCommands {
             case "ID" -> Plan.reply(out -> out.integer(session.id()));
             case "GETNAME" -> {
                 String name = session.name(); // A later command may change it before the reply is sent.
-                yield Plan.reply(name.isEmpty() ? RespWriter::nil : out -> out.bulk(name));
+                yield Plan.reply(name.isEmpty() ? ReplyWriter::nil : out -> out.bulk(name));
             }
             case "SETNAME" -> {
                 session.setName(arguments.kept(2));
-                yield Plan.reply(RespWriter::ok);
+                yield Plan.reply(ReplyWriter::ok);
             }
             case "SETINFO" -> {
                 session.setLibrary(arguments.shown(2), arguments.kept(3));
-                yield Plan.reply(RespWriter::ok);
+                yield Plan.reply(ReplyWriter::ok);
             }
             case "INFO", "LIST" -> {
                 boolean isOfAll = arguments.size() == 2
@@ -171,7 +163,7 @@ final class ConnectionCommands {
                 if (!arguments.is(2, "ON") && !arguments.is(2, "OFF")) {
                     throw CommandException.syntax();
                 }
-                yield Plan.reply(RespWriter::ok);
+                yield Plan.reply(ReplyWriter::ok);
             }
         };
     }
@@ -184,7 +176,7 @@ final class ConnectionCommands {
     private static Plan reply(Session session, Arguments arguments) {
         if (arguments.is(2, "ON")) {
             session.setReplies(Session.Replies.ALL);
-            return Plan.reply(RespWriter::ok);
+            return Plan.reply(ReplyWriter::ok);
         } else if (arguments.is(2, "OFF")) {
             session.setReplies(Session.Replies.NONE);
         } else if (arguments.is(2, "SKIP")) {
@@ -199,7 +191,8 @@ final class ConnectionCommands {
     private static String line(RespConnection connection) {
         Session session = connection.session();
         return "id=" + session.id() + " addr=" + address(connection.channel().remoteAddress()) + " laddr="
-                + address(connection.channel().localAddress()) + " name=" + session.name() + " db=0 resp="
+                + address(connection.channel().localAddress()) + " name=" + session.name() + " db="
+                + session.database().number() + " resp="
                 + (session.version3() ? 3 : 2) + " lib-name=" + session.libraryName() + " lib-ver="
                 + session.libraryVersion();
     }

@@ -5,6 +5,9 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
+import dev.varve.redis.StringCommands;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
@@ -93,7 +96,7 @@ final class LockScripts {
     }
 
     /** Lua's {@code true} becomes 1, and {@code false} becomes nil. */
-    private static void yesOrNil(Result result, RespWriter out) {
+    private static void yesOrNil(Result result, ReplyWriter out) {
         if (result.number() == 1) {
             out.integer(1);
         } else {

@@ -1,27 +1,30 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
+import dev.varve.protocol.Problem;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyBytes;
+import dev.varve.redis.Task;
+import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
-import dev.varve.service.Permission;
-import dev.varve.service.ReadTerms;
-import dev.varve.service.ResultsReader;
-import dev.varve.service.ServiceException;
-import dev.varve.service.WriteTerms;
+import dev.varve.service.KeyValueService;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out the plans of one connection. Writes are pipelined, and small {@code SET}s that arrive together become one
- * write. A read waits until all earlier writes are answered. Used only on the connection's event loop.
+ * Carries out the commands of one connection that use the store. Commands that have arrived together form a
+ * {@link Pipeline}. Only one pipeline is in flight, so the commands take effect in their order, whatever their keys are
+ * and whichever node leads. Used only on the connection's event loop.
  */
 final class PlanRunner {
-
-    private static final int REPLY_BYTES = 64;
-    private static final int VALUE_HEAD_BYTES = 16;
 
     /**
      * The time in which a write gets a reply. Some clients close the connection after three seconds without one, and
@@ -29,128 +32,266 @@ final class PlanRunner {
      */
     static final long WRITE_NANOS = TimeUnit.MILLISECONDS.toNanos(2500);
 
-    /** A write that no leader takes fails this much earlier, so that the client learns that nothing was written. */
-    private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    /** Receives the end of an {@link #attempt}. */
+    @FunctionalInterface
+    interface Attempt {
+
+        /**
+         * Called on the event loop.
+         *
+         * @param reply the encoded reply, which is an error if there is a problem
+         */
+        void ended(byte[] reply, @Nullable Problem problem);
+    }
 
     private final RespConnection connection;
-    private final ValueReplies values;
 
-    /** The {@code SET}s of this read that are not submitted yet, or null. */
-    private @Nullable SharedWrite shared;
+    /** The commands that are not submitted yet, in order. */
+    private final Deque<PipedCommand> waiting = new ArrayDeque<>(2);
+
+    private @Nullable Pipeline running;
+
+    /** When the store last did its work for this connection. Commands that waited until then have their full time. */
+    private long progressNanos;
+
+    /** Whether the last pipeline was refused, so that the time of the next one may have passed. */
+    private boolean failing;
+
+    private boolean proceeding;
 
     PlanRunner(RespConnection connection) {
         this.connection = connection;
-        this.values = new ValueReplies(connection);
+        this.progressNanos = connection.loop().now();
     }
 
-    /** The unanswered writes whose replies have stored values. */
-    ValueReplies values() {
-        return values;
-    }
-
-    void run(Request request, Plan plan) {
-        run(request, plan, Map.of());
+    void run(Request request, Task task) {
+        run(request, task, Map.of());
     }
 
     /** @param watched revisions that keys must still have; otherwise the reply is nil */
-    void run(Request request, Plan plan, Map<byte[], Long> watched) {
-        if (values.blocks(plan, watched) && !(plan.onlyReads() && watched.isEmpty())) {
-            connection.reader().whenFirst(() -> runInTurn(request, plan, watched));
-            return;
-        }
-        Operation.Set set = watched.isEmpty() ? plan.plainSet() : null;
-        if (set != null && SharedWrite.isSmall(set, connection.server().limits())) {
-            share(request.within(WRITE_NANOS), plan, set);
-            return;
-        }
-
-        if (plan.operations().isEmpty()) {
+    void run(Request request, Task task, Map<byte[], Long> watched) {
+        Plan direct = task.plan(Task.Form.DIRECT);
+        if (direct.operations().isEmpty()) {
             connection.answer(
                     request,
-                    out -> plan.reply().write(List.of(), connection.server().now(), out));
-        } else if (plan.onlyReads() && watched.isEmpty()) {
-            read(request, plan);
-        } else {
-            write(request.within(WRITE_NANOS), plan, watched);
+                    out -> direct.reply().write(List.of(), connection.server().now(), out));
+            return;
         }
+        Caller caller = connection.login().caller(); // Before the lease is taken, since this can fail.
+        PipedCommand command = new PipedCommand(
+                connection,
+                request,
+                caller,
+                task,
+                direct,
+                watched,
+                connection.reader().takeLease());
+        waiting.add(command);
+        connection.enqueue(command);
     }
 
-    private void runInTurn(Request request, Plan plan, Map<byte[], Long> watched) {
+    /**
+     * Runs a task as a pipeline of its own, and passes its reply on instead of sending it. All earlier commands must be
+     * answered. The memory for a large reply is reserved until the receiver returns.
+     */
+    void attempt(Request request, Task task, Attempt receiver) {
+        Plan direct = task.plan(Task.Form.DIRECT);
+        PipedCommand command =
+                new PipedCommand(connection, request, connection.login().caller(), task, direct, Map.of(), 0) {
+                    @Override
+                    void end(@Nullable Problem problem) {
+                        ReplyBytes out = new ReplyBytes(request.version3());
+                        if (problem == null) {
+                            encode(out);
+                        } else {
+                            out.error(Errors.text(problem));
+                        }
+                        receiver.ended(out.bytes(), problem);
+                    }
+                };
+        command.alone = true;
+        waiting.add(command);
+        progressNanos = connection.loop().now();
+        proceed();
+    }
+
+    /** The time that a write may take. */
+    long writeNanos() {
+        return Math.min(WRITE_NANOS, connection.requestNanos());
+    }
+
+    /** Returns whether a read is not answered yet. It may have to wait for memory. */
+    boolean hasReads() {
+        return running instanceof ReadPipeline || waiting.stream().anyMatch(command -> command.onlyReads);
+    }
+
+    // ---- Forming pipelines ----
+
+    /** Starts the next pipeline, if none is in flight. Returns whether commands have been answered meanwhile. */
+    boolean proceed() {
+        if (proceeding) {
+            return false;
+        }
+        proceeding = true;
         try {
-
-            write(request.until(connection.loop().now() + WRITE_NANOS), plan, watched);
-        } catch (ServiceException e) {
-            connection.fail(request, e);
-        }
-    }
-
-    private void write(Request request, Plan plan, Map<byte[], Long> watched) {
-        Caller caller = connection.login().caller(); // Before the reply is queued, since this can fail.
-        submitShared();
-        WriteReply reply = new WriteReply(connection, caller, request, plan, watched);
-        int valueBytesMax = plan.returnsValues() ? values.add(reply) : Integer.MAX_VALUE;
-        connection.enqueue(reply);
-        reply.submit(valueBytesMax);
-    }
-
-    private void share(Request request, Plan plan, Operation.Set set) {
-        Caller caller = connection.login().caller();
-        caller.require(Permission.WRITE, set.key()); // The other keys do not depend on this right.
-        SharedWrite write = shared;
-        if (write == null || !write.caller().equals(caller)) {
-            submitShared();
-            write = new SharedWrite(caller, terms(request));
-            shared = write;
-        }
-        WriteReply reply = new WriteReply(connection, caller, request, plan, Map.of());
-        write.add(set, reply);
-        connection.enqueue(reply);
-        if (write.isFull()) {
-            submitShared();
-        }
-    }
-
-    /** Submits the {@code SET}s that were gathered. Called before any other write, and when all input is decoded. */
-    void submitShared() {
-        SharedWrite write = shared;
-        shared = null;
-        if (write != null) {
-            connection.server().keys().write(write.caller(), write.write(), write.terms(), write);
-        }
-    }
-
-    static WriteTerms terms(Request request) {
-        return new WriteTerms(null, null, request.deadlineNanos() - MARGIN_NANOS);
-    }
-
-    private void read(Request request, Plan plan) {
-        new ResultsReply(connection, request, plan.operations()) {
-            @Override
-            public void results(List<Result> results) {
-                int bytes = REPLY_BYTES;
-                for (Result result : results) {
-                    byte[] value = result.value();
-                    bytes += value == null || value.length == 0 ? 0 : VALUE_HEAD_BYTES + value.length;
-                }
-                reply(
-                        bytes,
-                        out -> plan.reply().write(results, connection.server().now(), out));
+            int before = waiting.size();
+            while (running == null && !waiting.isEmpty() && hasRoom()) {
+                startNext();
             }
-        }.start(connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
+            return running == null && waiting.size() < before;
+        } finally {
+            proceeding = false;
+        }
     }
 
-    /** The reply to operations that only read. */
-    abstract static class ResultsReply extends PendingRead implements ResultsReader {
-        private final List<Operation> operations;
-
-        ResultsReply(RespConnection connection, Request request, List<Operation> operations) {
-            super(connection, request);
-            this.operations = operations;
+    /** Returns false while the client does not read its replies. That time does not count against the commands. */
+    private boolean hasRoom() {
+        if (connection.hasRoomForAnswers()) {
+            return true;
         }
+        progressNanos = connection.loop().now();
+        return false;
+    }
 
-        @Override
-        final void begin(ReadTerms terms) {
-            connection().server().keys().read(connection().login().caller(), operations, terms, this);
+    private void startNext() {
+        PipedCommand first = waiting.remove();
+        List<PipedCommand> commands = first.alone || waiting.isEmpty() ? List.of(first) : gather(first);
+        boolean onlyReads = true;
+        for (PipedCommand command : commands) {
+            onlyReads &= command.onlyReads;
+        }
+        long start = first.request().startNanos();
+        boolean waited = progressNanos - start > 0;
+        long deadline = (waited ? progressNanos : start) + (onlyReads ? connection.requestNanos() : writeNanos());
+        Pipeline next = onlyReads
+                ? new ReadPipeline(connection, commands, deadline)
+                : new WritePipeline(connection, commands, deadline);
+        running = next;
+        if (failing && connection.loop().now() - next.deadlineNanos > 0) {
+            next.refuse(Refusals.deadlineExceeded());
+        } else {
+            next.start();
+        }
+    }
+
+    /** Takes the commands that can go with the first one, without raising the level of the cluster for that. */
+    private List<PipedCommand> gather(PipedCommand first) {
+        KeyValueService keys = connection.server().keys();
+        boolean hasLevel = keys.hasRedisLevel();
+        int level = hasLevel ? ClusterLevel.REDIS : keys.freeLevel();
+        long bytesLeft =
+                Math.min(Pipeline.BYTES_MAX, connection.server().limits().writeBytesMax());
+        List<PipedCommand> commands = new ArrayList<>(Math.min(1 + waiting.size(), Pipeline.COMMANDS_MAX));
+        boolean reads = true;
+        boolean plain = true;
+        boolean mixed = true;
+        for (PipedCommand next = first; next != null; next = waiting.peek()) {
+            Plan oldest = hasLevel ? next.direct : next.task.plan(Task.Form.OLDEST);
+            reads = reads && next.onlyReads;
+            plain = plain && WritePipeline.isPlain(oldest);
+            mixed = mixed && (hasLevel || levelOf(oldest) <= level);
+            bytesLeft -= next.sizeBytes;
+            if (!commands.isEmpty()) {
+                if (!(reads || plain || mixed)
+                        || next.consistency != first.consistency
+                        || next.alone
+                        || bytesLeft < 0
+                        || commands.size() == Pipeline.COMMANDS_MAX
+                        || !next.caller.equals(first.caller)) {
+                    break;
+                }
+                waiting.remove();
+            }
+            commands.add(next);
+        }
+        return commands;
+    }
+
+    private static int levelOf(Plan plan) {
+        int level = ClusterLevel.TRANSACTIONS;
+        for (Operation operation : plan.operations()) {
+            level = Math.max(level, operation.level());
+        }
+        return level;
+    }
+
+    // ---- For the pipeline in flight ----
+
+    /** The pipeline is no longer in flight. */
+    void left() {
+        running = null;
+        if (waiting.isEmpty()) {
+            connection.backlog().park(0);
+        }
+    }
+
+    /**
+     * Its commands have their replies.
+     *
+     * @param served false if the store did not answer in time. The commands that wait then get no further time
+     */
+    void answered(boolean served) {
+        failing = !served;
+        if (served && !waiting.isEmpty()) {
+            progressNanos = connection.loop().now();
+        }
+        connection.sendAnswers();
+        proceed();
+    }
+
+    /** Its commands are to be submitted again. */
+    void putBack(List<PipedCommand> commands) {
+        commands.reversed().forEach(waiting::addFirst);
+        failing = true;
+        proceed();
+    }
+
+    /** Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. */
+    void hurry() {
+        Pipeline pipeline = running;
+        if (pipeline != null
+                && connection.backlog().awaitsMemory()
+                && connection.channel().isWritable()
+                && (connection.backlog().holdsInput()
+                        || connection.queue().holdsMemory()
+                        || RequestMemory.isLarge(connection.reader().leaseBytes())
+                        || holdsLarge(pipeline.commands)
+                        || holdsLarge(waiting))) {
+            connection.backlog().hurry();
+        }
+    }
+
+    private static boolean holdsLarge(Collection<PipedCommand> commands) {
+        return commands.stream().anyMatch(command -> RequestMemory.isLarge(command.heldBytes));
+    }
+
+    // ---- Time, and the end ----
+
+    /** Called some times a second. */
+    void tick(long now) {
+        if (running != null) {
+            hurry();
+            running.tick(now);
+        } else if (!waiting.isEmpty() && !hasRoom()) {
+            // The memory for small requests is for all clients, so one that does not read must not keep it.
+            if (connection
+                    .backlog()
+                    .park(waiting.stream()
+                            .mapToLong(command -> command.sizeBytes)
+                            .sum())) {
+                Pipeline.release(connection, waiting);
+            }
+        } else {
+            proceed();
+        }
+    }
+
+    /** Drops the commands that are not submitted, because the connection is closed. */
+    void close() {
+        Pipeline.release(connection, waiting);
+        waiting.clear();
+        if (running != null) {
+            running.close();
         }
     }
 }

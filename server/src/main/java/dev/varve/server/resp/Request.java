@@ -32,11 +32,6 @@ record Request(
         this(request.kind, request.command, request.key, request.startNanos, deadlineNanos, version3, request.silent);
     }
 
-    /** Returns a copy whose deadline is this long after its start, or this request if its own one is earlier. */
-    Request within(long nanos) {
-        return deadlineNanos - startNanos <= nanos ? this : new Request(this, startNanos + nanos, version3);
-    }
-
     /** Returns a copy whose deadline is at another time. */
     Request until(long otherDeadlineNanos) {
         return new Request(this, otherDeadlineNanos, version3);

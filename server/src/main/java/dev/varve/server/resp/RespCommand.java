@@ -2,7 +2,12 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Keys;
+import dev.varve.redis.RedisCommand;
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.redis.Task;
 import dev.varve.server.metrics.OperationKind;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -14,9 +19,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name in small letters
  * @param arity the number of arguments, the name included; negative for a minimum
- * @param firstKey the index of the first argument that is a key; 0 for none
- * @param lastKey the index of the last one; negative to count from the end
- * @param keyStep from one key to the next
  * @param categories for access control lists
  * @param planner null if no transaction can carry out the command
  * @param subcommands the number of arguments for each subcommand, as in {@code arity}; empty if there are none
@@ -24,9 +26,7 @@ import org.jspecify.annotations.Nullable;
 record RespCommand(
         String name,
         int arity,
-        int firstKey,
-        int lastKey,
-        int keyStep,
+        Keys keys,
         List<String> categories,
         List<String> flags,
         Handler handler,
@@ -44,14 +44,54 @@ record RespCommand(
         return new RespCommand(
                 parts[0],
                 Integer.parseInt(parts[1]),
-                Integer.parseInt(parts[2]),
-                Integer.parseInt(parts[3]),
-                Integer.parseInt(parts[4]),
+                keys(parts),
                 list(parts[5]),
                 list(parts[6]),
                 handler,
                 planner,
                 parts.length == 7 ? Map.of() : subcommands(parts[7]));
+    }
+
+    private static Keys keys(String[] parts) {
+        Keys keys = Keys.range(Integer.parseInt(parts[2]), Integer.parseInt(parts[3]), Integer.parseInt(parts[4]));
+        return parts[6].contains("movablekeys") ? keys.andCounted(2) : keys; // As in EVAL.
+    }
+
+    /** Creates the command that calls a function. */
+    static RespCommand of(RedisCommand command) {
+        boolean writes = command.has(Flag.WRITE);
+        List<String> flags = new ArrayList<>(List.of(writes ? "write" : "readonly"));
+        List<String> categories = new ArrayList<>(List.of(writes ? "write" : "read"));
+        categories.add(command.category().equals("keyspace") ? 0 : 1, command.category());
+        categories.add(command.has(Flag.FAST) ? "fast" : "slow");
+        addIf(command.has(Flag.BLOCKING), categories, "blocking");
+        addIf(command.has(Flag.DANGEROUS), categories, "dangerous");
+        addIf(command.has(Flag.DENY_OOM), flags, "denyoom");
+        addIf(command.has(Flag.NO_SCRIPT), flags, "noscript");
+        addIf(command.has(Flag.BLOCKING), flags, "blocking");
+        addIf(command.has(Flag.FAST), flags, "fast");
+        addIf(command.keys().finder() != null, flags, "movablekeys");
+        Planner planner = (connection, arguments) -> connection.call(command, arguments);
+        return new RespCommand(
+                command.name(),
+                command.arity(),
+                command.keys(),
+                categories,
+                flags,
+                running(planner),
+                planner,
+                Map.of());
+    }
+
+    private static void addIf(boolean applies, List<String> words, String word) {
+        if (applies) {
+            words.add(word);
+        }
+    }
+
+    /** Returns this command with another handler. Transactions still use its planner. */
+    RespCommand handledBy(Handler other) {
+        return new RespCommand(name, arity, keys, categories, flags, other, planner, subcommands);
     }
 
     private static Map<String, Integer> subcommands(String list) {
@@ -88,16 +128,16 @@ record RespCommand(
          *
          * @throws CommandException if the command is refused
          */
-        Plan plan(RespConnection connection, Arguments arguments);
+        Task plan(RespConnection connection, Arguments arguments);
     }
 
     /** Creates a command that a transaction can carry out. */
     static RespCommand of(String properties, Planner planner) {
-        return of(
-                properties,
-                (connection, request, arguments) ->
-                        connection.plans().run(request, planner.plan(connection, arguments)),
-                planner);
+        return of(properties, running(planner), planner);
+    }
+
+    private static Handler running(Planner planner) {
+        return (connection, request, arguments) -> connection.plans().run(request, planner.plan(connection, arguments));
     }
 
     /** Creates a command that no transaction can carry out. */
@@ -112,8 +152,7 @@ record RespCommand(
             String subcommand = arguments.text(1).toLowerCase(Locale.ROOT);
             Integer needed = subcommands.get(subcommand);
             if (needed == null) {
-                throw new CommandException("ERR unknown subcommand '" + arguments.shown(1) + "'. Try "
-                        + name.toUpperCase(Locale.ROOT) + " HELP.");
+                throw CommandException.unknownSubcommand(arguments, name);
             }
             check(arguments, needed, name + "|" + subcommand);
         }
@@ -156,12 +195,13 @@ record RespCommand(
 
     /** Returns the key of a command that has exactly one; otherwise null. */
     byte @Nullable [] onlyKey(Arguments arguments) {
-        return firstKey > 0 && firstKey == lastKey && firstKey < arguments.size() ? arguments.bytes(firstKey) : null;
+        int first = keys.first();
+        return first > 0 && first == keys.last() && first < arguments.size() ? arguments.bytes(first) : null;
     }
 
     /** The kind of operation, for the metrics. */
     OperationKind kind() {
-        if (firstKey == 0) {
+        if (keys.first() == 0 && keys.finder() == null) {
             return name.equals("keys") || name.equals("scan") ? OperationKind.RANGE : OperationKind.OTHER;
         }
         return flags.contains("readonly")

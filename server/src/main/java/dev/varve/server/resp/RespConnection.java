@@ -4,6 +4,9 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
+import dev.varve.redis.RedisCall;
+import dev.varve.redis.RedisCommand;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;
@@ -62,7 +65,8 @@ final class RespConnection extends Connection {
         this.reader = new CommandReader(this, backlog);
         this.queue = new CommandQueue(this);
         this.login = new Login(server, new RemoteClient(loop, channel));
-        this.session = new Session(server.nextConnectionId());
+        this.session = new Session(
+                server.nextConnectionId(), Database.of(0, server.options().databases()));
         this.plans = new PlanRunner(this);
         this.checkedNanos = loop.now();
     }
@@ -98,6 +102,16 @@ final class RespConnection extends Connection {
         return plans;
     }
 
+    /** The database that the client has selected. */
+    Database database() {
+        return session.database();
+    }
+
+    /** Creates the call of a command, for the protocol that the client speaks now. */
+    RedisCall call(RedisCommand command, Arguments arguments) {
+        return new RedisCall(command, arguments, session.version3(), server.node());
+    }
+
     // ---- Commands ----
 
     @Override
@@ -112,14 +126,14 @@ final class RespConnection extends Connection {
     }
 
     private Request newRequest(OperationKind kind, String command, byte @Nullable [] key, boolean silent) {
-        long now = loop().now();
+        long now = reader.startNanos();
         return new Request(kind, command, key, now, now + requestNanos(), session.version3(), silent);
     }
 
     /** Handles a command that has been read completely. */
     void dispatch(CommandDecoder decoder) {
         byte[][] all = decoder.take();
-        Arguments arguments = new Arguments(all);
+        Arguments arguments = new Arguments(all, session.database());
         RespCommand command = decoder.isDropped() ? null : find(all[0]);
         Request request = newRequest(
                 command == null ? OperationKind.OTHER : command.kind(),
@@ -141,7 +155,7 @@ final class RespConnection extends Connection {
                 throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {
-                throw unknown(arguments);
+                throw UnknownCommands.refusal(arguments);
             }
             command.check(arguments);
             if (!command.isOpen()) {
@@ -201,17 +215,6 @@ final class RespConnection extends Connection {
         }
     }
 
-    private static CommandException unknown(Arguments arguments) {
-        StringBuilder first = new StringBuilder();
-        for (int i = 1; i < arguments.size() && first.length() < Arguments.SHOWN_CHARACTERS_MAX; i++) {
-            String text = arguments.shown(i);
-            int room = Arguments.SHOWN_CHARACTERS_MAX - first.length();
-            first.append('\'').append(text, 0, Math.min(room, text.length())).append("' ");
-        }
-        return new CommandException(
-                "ERR unknown command '" + arguments.shown(0) + "', with args beginning with: " + first);
-    }
-
     // ---- Replies ----
 
     /** Replies to a command in its turn, and continues with the next one. */
@@ -251,15 +254,22 @@ final class RespConnection extends Connection {
     /** Sends the reply to a read, which is the only command that is not answered. */
     void send(Request request, int expectedBytes, Consumer<RespWriter> reply) {
         if (!request.silent()) {
-            reply.accept(writer(request, expectedBytes));
+            reply.accept(writer(request.version3(), expectedBytes));
         }
         backlog.keepLease();
         writeLarge();
         answered(request);
     }
 
+    /** Sends a message that answers no command, ahead of the replies that are not ready yet. */
+    void push(int expectedBytes, Consumer<RespWriter> message) {
+        message.accept(writer(session.version3(), expectedBytes));
+        writeLarge();
+        flush();
+    }
+
     /** Creates a writer for one reply. */
-    private RespWriter writer(Request request, int expectedBytes) {
+    private RespWriter writer(boolean version3, int expectedBytes) {
         ByteBuf out = gathered;
         if (out != null && out.readableBytes() + expectedBytes > GATHERED_BYTES_MAX) {
             writeGathered();
@@ -269,7 +279,7 @@ final class RespConnection extends Connection {
             out = channel().alloc().buffer(expectedBytes);
             gathered = out;
         }
-        return new RespWriter(out, request.version3());
+        return new RespWriter(out, version3);
     }
 
     /** Passes a large reply to the channel at once, which then counts it as unsent. */
@@ -293,7 +303,7 @@ final class RespConnection extends Connection {
         super.channelInactive(context);
         writeGathered(); // The closed channel releases it.
         reader.close();
-        plans.values().close();
+        plans.close();
         queue.end();
         backlog.close();
     }
@@ -317,13 +327,10 @@ final class RespConnection extends Connection {
                     reply.request(),
                     problem.code());
         }
-        if (reply instanceof WriteReply write && write.plan().returnsValues()) {
-            plans.values().remove(write);
-        }
         if (reply.request().silent()) {
             return;
         }
-        RespWriter writer = writer(reply.request(), REPLY_BYTES + reply.valueBytes());
+        RespWriter writer = writer(reply.request().version3(), REPLY_BYTES + reply.valueBytes());
         if (problem == null || reply instanceof ReadyReply) {
             reply.write(writer);
         } else {
@@ -335,6 +342,11 @@ final class RespConnection extends Connection {
     @Override
     protected boolean hasRoomForAnswers() {
         return channel().isWritable() || backlog.takesReplies();
+    }
+
+    @Override
+    protected int unansweredMax() {
+        return 2 * Pipeline.COMMANDS_MAX; // The next pipeline gathers while one is in flight.
     }
 
     @Override
@@ -361,7 +373,7 @@ final class RespConnection extends Connection {
     protected void tick(long now) {
         reader.tick(now);
         queue.tick(now);
-        plans.values().proceed(true);
+        plans.tick(now);
         backlog.trim();
         // A client that does not log in is closed, even if it sends commands.
         if (now - checkedNanos > headerNanos()) {
@@ -380,7 +392,7 @@ final class RespConnection extends Connection {
     /** A reply in the queue of a connection. */
     abstract static class Reply extends PendingAnswer {
 
-        private Request request;
+        private final Request request;
 
         Reply(RespConnection connection, Request request, long leaseBytes) {
             super(connection, leaseBytes);
@@ -390,11 +402,6 @@ final class RespConnection extends Connection {
         @Override
         public final Request request() {
             return request;
-        }
-
-        /** Moves the deadline. */
-        final void waitUntil(long deadlineNanos) {
-            request = request.until(deadlineNanos);
         }
 
         /** The size of the stored values in the reply. */

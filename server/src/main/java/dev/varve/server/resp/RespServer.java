@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.redis.RedisNode;
 import dev.varve.server.RespOptions;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
@@ -34,6 +35,7 @@ final class RespServer extends PortContext {
 
     private final EventLoops loops;
     private final RespOptions options;
+    private final RedisNode node;
     private final String version;
     private final long startSeconds;
     private final InstantSource wallClock;
@@ -59,12 +61,14 @@ final class RespServer extends PortContext {
             PortSecurity security,
             SizeLimits limits,
             RespOptions options,
+            RedisNode node,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
         super(limits, security);
         this.loops = loops;
         this.options = options;
+        this.node = node;
         this.version = version;
         this.wallClock = wallClock;
         this.startSeconds = wallClock.instant().getEpochSecond();
@@ -73,6 +77,10 @@ final class RespServer extends PortContext {
 
     RespOptions options() {
         return options;
+    }
+
+    RedisNode node() {
+        return node;
     }
 
     void setPort(int number) {
@@ -191,7 +199,16 @@ final class RespServer extends PortContext {
     /** What {@code CONFIG GET} shows. Clients ask for some of these values before they do anything else. */
     Map<String, String> configuration() {
         return Map.of(
-                "save", "", "appendonly", "yes", "databases", "1", "maxmemory", "0", KEYSPACE_EVENTS, keyspaceEvents);
+                "save",
+                "",
+                "appendonly",
+                "yes",
+                "databases",
+                Integer.toString(options.databases()),
+                "maxmemory",
+                "0",
+                KEYSPACE_EVENTS,
+                keyspaceEvents);
     }
 
     /** Remembers a value that some programs set before they start. There are no such events. */

@@ -1,18 +1,22 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.Arguments;
-import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
+import dev.varve.redis.KeySearch;
 import dev.varve.service.Caller;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -26,24 +30,21 @@ final class ScanCommands {
     private static final int SCANNED_KEY_BYTES = 256;
 
     private static final int SCAN_BYTES_MAX = 4 << 20;
-    private static final int COUNT_DEFAULT = 10;
     private static final int COUNT_MAX = 100_000;
 
-    /** {@code DBSIZE} counts exactly if there are at most so many entries, or the user may not read all keys. */
+    /** {@code DBSIZE} estimates the size of the first database beyond so many keys, if the user may read all keys. */
     private static final int COUNTED_MAX = 100_000;
-
-    /** {@code RANDOMKEY} chooses among so many keys. */
-    private static final int CHOICE = 10_000;
 
     private static final byte[] ALL = {};
 
     private ScanCommands() {}
 
-    /** A command that goes through keys. {@link #key} and {@link #end} run on threads that may wait for the disk. */
+    /** A command that goes through keys. {@link #name} and {@link #end} run on threads that may wait for the disk. */
     private abstract static class KeysReply extends PendingRead implements KeysReader {
 
         private static final int REPLY_BYTES = 256;
 
+        final Database database;
         private final byte[] prefix;
         private final long cursor;
 
@@ -54,9 +55,26 @@ final class ScanCommands {
 
         KeysReply(RespConnection connection, Request request, byte[] prefix, long cursor, long memoryBytes) {
             super(connection, request);
+            this.database = connection.database();
             this.prefix = prefix;
             this.cursor = cursor;
             this.memoryBytes = Math.max(SMALL_BYTES_MAX, memoryBytes);
+        }
+
+        /** Receives the name of the next key; see {@link KeysReader#key}. */
+        abstract boolean name(byte[] name, Supplier<KeyType> type);
+
+        @Override
+        public final boolean key(byte[] key, Supplier<KeyType> type) {
+            return name(database.name(key), type);
+        }
+
+        /** Below the level that the other databases need, the first one is the whole store. */
+        @Override
+        public final List<KeyRange> ranges() {
+            boolean whole =
+                    database.number() == 0 && !connection().server().keys().hasRedisLevel();
+            return (whole ? Database.of(0, 1) : database).ranges(prefix);
         }
 
         final void start() {
@@ -84,7 +102,7 @@ final class ScanCommands {
                 connection()
                         .server()
                         .keys()
-                        .keys(connection().login().caller(), prefix, cursor, Objects.requireNonNull(terms), this);
+                        .keys(connection().login().caller(), cursor, Objects.requireNonNull(terms), this);
             } catch (ServiceException e) {
                 failed(e);
             }
@@ -114,7 +132,7 @@ final class ScanCommands {
             private long bytes;
 
             @Override
-            public boolean key(byte[] key) {
+            boolean name(byte[] key, Supplier<KeyType> type) {
                 if (pattern.matches(key)) {
                     bytes += memoryOf(key);
                     if (bytes <= memoryBytes()) {
@@ -147,82 +165,42 @@ final class ScanCommands {
 
     /** {@code SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]}. */
     static void scan(RespConnection connection, Request request, Arguments arguments) {
-        long cursor = cursor(arguments);
-        Glob pattern = null;
-        long count = COUNT_DEFAULT;
-        boolean strings = true;
-        for (int i = 2; i < arguments.size(); i += 2) {
-            if (i + 1 == arguments.size()) {
-                throw CommandException.syntax();
-            } else if (arguments.is(i, "MATCH")) {
-                pattern = new Glob(arguments.bytes(i + 1));
-            } else if (arguments.is(i, "COUNT")) {
-                count = arguments.number(i + 1);
-            } else if (arguments.is(i, "TYPE")) {
-                strings = arguments.is(i + 1, "STRING");
-            } else {
-                throw CommandException.syntax();
-            }
-        }
-        if (count < 1) {
-            throw CommandException.syntax();
-        }
-        new Scan(connection, request, cursor, pattern, strings, (int) Math.min(count, COUNT_MAX)).start();
-    }
-
-    private static long cursor(Arguments arguments) {
-        String text = arguments.text(1);
-        try {
-            return Long.parseUnsignedLong(text);
-        } catch (NumberFormatException e) {
-            throw new CommandException("ERR invalid cursor");
-        }
+        new Scan(connection, request, KeySearch.ofScan(arguments)).start();
     }
 
     private static final class Scan extends KeysReply {
 
         private final Caller caller;
-        private final long cursor;
-        private final @Nullable Glob pattern;
-        private final boolean strings;
+        private final KeySearch search;
         private final List<byte[]> found = new ArrayList<>();
         private int left;
         private long bytes;
         private byte @Nullable [] last;
         private boolean more;
 
-        /** @param count how many keys are looked at, whether they match or not */
-        Scan(
-                RespConnection connection,
-                Request request,
-                long cursor,
-                @Nullable Glob pattern,
-                boolean strings,
-                int count) {
+        Scan(RespConnection connection, Request request, KeySearch search) {
             super(
                     connection,
                     request,
-                    pattern == null ? ALL : pattern.prefix(),
-                    cursor,
+                    search.prefix(),
+                    search.cursor(),
                     Math.min(
-                            (long) count * SCANNED_KEY_BYTES,
+                            Math.min(search.count(), COUNT_MAX) * SCANNED_KEY_BYTES,
                             Math.min(SCAN_BYTES_MAX, connection.server().shareBytes())));
             this.caller = connection.login().caller();
-            this.cursor = cursor;
-            this.pattern = pattern;
-            this.strings = strings;
-            this.left = count;
+            this.search = search;
+            this.left = (int) Math.min(search.count(), COUNT_MAX);
         }
 
         @Override
-        public boolean key(byte[] key) {
+        boolean name(byte[] key, Supplier<KeyType> type) {
             more = left == 0 || (!found.isEmpty() && bytes + memoryOf(key) > memoryBytes());
             if (more) {
                 return false;
             }
             left--;
             last = key;
-            if (strings && (pattern == null || pattern.matches(key))) {
+            if (search.matches(key, type)) {
                 found.add(key);
                 bytes += memoryOf(key);
             }
@@ -231,7 +209,10 @@ final class ScanCommands {
 
         @Override
         public Runnable end() {
-            long next = connection().server().keys().cursor(caller, cursor, more ? last : null);
+            long next = connection()
+                    .server()
+                    .keys()
+                    .cursor(caller, search.cursor(), more && last != null ? database.key(last) : null);
             return replying(out -> {
                 out.array(2);
                 out.bulk(Long.toUnsignedString(next));
@@ -249,11 +230,11 @@ final class ScanCommands {
             private int seen;
 
             @Override
-            public boolean key(byte[] key) {
+            boolean name(byte[] key, Supplier<KeyType> type) {
                 if (random.nextInt(++seen) == 0) {
                     chosen = key;
                 }
-                return seen < CHOICE;
+                return seen < KeySearch.CHOICE;
             }
 
             @Override
@@ -271,8 +252,8 @@ final class ScanCommands {
             private long estimate;
 
             @Override
-            public boolean key(byte[] key) {
-                if (count++ == COUNTED_MAX) {
+            boolean name(byte[] key, Supplier<KeyType> type) {
+                if (count++ == COUNTED_MAX && database.number() == 0) {
                     estimate = connection.server().keys().keysAtMost(caller);
                 }
                 return estimate == 0;

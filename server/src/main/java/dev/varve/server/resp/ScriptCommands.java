@@ -2,6 +2,8 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Permission;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -66,7 +68,7 @@ final class ScriptCommands {
         }
         connection.login().caller().require(Permission.ADMIN);
         server.scripts().clear();
-        return Plan.reply(RespWriter::ok);
+        return Plan.reply(ReplyWriter::ok);
     }
 
     /** Remembers a script, so that clients can name it. Returns its name. */

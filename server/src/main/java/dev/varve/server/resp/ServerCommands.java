@@ -2,10 +2,12 @@ package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Operation;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Glob;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
@@ -21,12 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The commands that tell about the server, and those that clients send to find out what it can do. */
 final class ServerCommands {
-
-    /** The version of Redis that clients see. Some need at least 7.2. */
-    static final String REDIS_VERSION = "7.2.4";
-
-    private static final int ENTRY_BYTES = 56;
-    private static final int SHORT_BYTES_MAX = 44;
 
     private ServerCommands() {}
 
@@ -64,7 +60,10 @@ final class ServerCommands {
         // What clients need to connect.
         sections.put(
                 "Server",
-                lines("redis_version:" + REDIS_VERSION, "redis_mode:standalone", "tcp_port:" + server.port()));
+                lines(
+                        "redis_version:" + GeneralCommands.REDIS_VERSION,
+                        "redis_mode:standalone",
+                        "tcp_port:" + server.port()));
         sections.put("Clients", "");
         sections.put("Memory", lines("maxmemory:0", "maxmemory_policy:noeviction"));
         sections.put("Persistence", lines("loading:0", "aof_enabled:1"));
@@ -143,7 +142,7 @@ final class ServerCommands {
             }
         }
         server.setKeyspaceEvents(arguments.kept(3));
-        return Plan.reply(RespWriter::ok);
+        return Plan.reply(ReplyWriter::ok);
     }
 
     // ---- COMMAND ----
@@ -154,6 +153,9 @@ final class ServerCommands {
         }
         if (arguments.is(1, "COUNT")) {
             return Plan.reply(out -> out.integer(CommandTable.all().size()));
+        }
+        if (arguments.is(1, "GETKEYS")) {
+            return keysOf(arguments.from(2));
         }
         if (arguments.is(1, "DOCS")) {
             return Plan.reply(out -> out.map(0)); // redis-cli has its own descriptions.
@@ -166,7 +168,23 @@ final class ServerCommands {
         return Plan.reply(out -> infos(out, asked));
     }
 
-    private static void infos(RespWriter out, List<? extends @Nullable RespCommand> commands) {
+    private static Plan keysOf(Arguments arguments) {
+        RespCommand command = CommandTable.find(arguments.bytes(0));
+        if (command == null) {
+            throw new CommandException("ERR Invalid command specified");
+        } else if (command.keys().first() == 0 && command.keys().finder() == null) {
+            throw new CommandException("ERR The command has no key arguments");
+        } else if (command.arity() >= 0 ? arguments.size() != command.arity() : arguments.size() < -command.arity()) {
+            throw new CommandException("ERR Invalid number of arguments specified for command");
+        }
+        int[] indexes = command.keys().indexes(arguments);
+        return Plan.reply(out -> {
+            out.array(indexes.length);
+            IntStream.of(indexes).forEach(index -> out.bulk(arguments.bytes(index)));
+        });
+    }
+
+    private static void infos(ReplyWriter out, List<? extends @Nullable RespCommand> commands) {
         out.array(commands.size());
         for (RespCommand command : commands) {
             if (command == null) {
@@ -177,9 +195,9 @@ final class ServerCommands {
             out.bulk(command.name());
             out.integer(command.arity());
             words(out, command.flags(), "");
-            out.integer(command.firstKey());
-            out.integer(command.lastKey());
-            out.integer(command.keyStep());
+            out.integer(command.keys().first());
+            out.integer(command.keys().last());
+            out.integer(command.keys().step());
             words(out, command.categories(), "@");
             out.array(0); // Tips.
             out.array(0); // Key specifications, beside the three numbers above.
@@ -187,20 +205,12 @@ final class ServerCommands {
         }
     }
 
-    private static void words(RespWriter out, List<String> words, String before) {
+    private static void words(ReplyWriter out, List<String> words, String before) {
         out.set(words.size());
         words.forEach(word -> out.simple(before + word));
     }
 
     // ---- Others ----
-
-    static Plan time(RespConnection connection, Arguments arguments) {
-        return new Plan(List.of(), (results, times, out) -> {
-            out.array(2);
-            out.bulk(Long.toString(TimeUnit.MICROSECONDS.toSeconds(times.wallMicros())));
-            out.bulk(Long.toString(times.wallMicros() % 1_000_000));
-        });
-    }
 
     static Plan role(RespConnection connection, Arguments arguments) {
         return Plan.reply(out -> {
@@ -267,31 +277,5 @@ final class ServerCommands {
 
     static Plan module(RespConnection connection, Arguments arguments) {
         return Plan.reply(out -> out.array(0));
-    }
-
-    static Plan memory(RespConnection connection, Arguments arguments) {
-        if (arguments.size() > 3 && (arguments.size() != 5 || !arguments.is(3, "SAMPLES") || arguments.number(4) < 0)) {
-            throw CommandException.syntax();
-        }
-        int keyBytes = arguments.key(2).length;
-        return Plan.of(new Operation.Get(arguments.key(2)), (result, out) -> {
-            byte[] value = result.value();
-            if (value == null) {
-                out.nil();
-            } else {
-                out.integer((long) ENTRY_BYTES + keyBytes + value.length);
-            }
-        });
-    }
-
-    static Plan object(RespConnection connection, Arguments arguments) {
-        return Plan.of(new Operation.Get(arguments.key(2)), (result, out) -> {
-            byte[] value = result.value();
-            if (value == null) {
-                out.nil();
-            } else {
-                out.bulk(Numbers.parse(value) != null ? "int" : value.length <= SHORT_BYTES_MAX ? "embstr" : "raw");
-            }
-        });
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
 import java.util.Locale;
 
 /** What the commands of one connection have set. Used only on the connection's event loop. */
@@ -22,12 +23,23 @@ final class Session {
     private String libraryVersion = "";
     private Replies replies = Replies.ALL;
 
-    Session(long id) {
+    private Database database;
+
+    Session(long id, Database database) {
+        this.database = database;
         this.id = id;
     }
 
     long id() {
         return id;
+    }
+
+    Database database() {
+        return database;
+    }
+
+    void select(Database wanted) {
+        database = wanted;
     }
 
     boolean version3() {
@@ -95,6 +107,7 @@ final class Session {
     /** Sets everything as for a new connection. */
     void reset() {
         version3 = false;
+        database = Database.of(0, database.count());
         readsOwnCopy = false;
         name = "";
         replies = Replies.ALL;

@@ -5,6 +5,11 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
+import dev.varve.redis.Task;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +28,7 @@ final class TransactionCommands {
             throw new CommandException("ERR MULTI calls can not be nested");
         }
         connection.queue().begin();
-        connection.answer(request, RespWriter::ok);
+        connection.answer(request, ReplyWriter::ok);
     }
 
     static void discard(RespConnection connection, Request request, Arguments arguments) {
@@ -31,12 +36,12 @@ final class TransactionCommands {
             throw new CommandException("ERR DISCARD without MULTI");
         }
         connection.queue().end();
-        connection.answer(request, RespWriter::ok);
+        connection.answer(request, ReplyWriter::ok);
     }
 
     static Plan unwatch(RespConnection connection, Arguments arguments) {
         connection.queue().end(); // In a transaction it runs at EXEC, which has done the same.
-        return Plan.reply(RespWriter::ok);
+        return Plan.reply(ReplyWriter::ok);
     }
 
     /** Remembers the revisions of keys. {@code EXEC} does nothing if one of them has changed since. */
@@ -45,25 +50,37 @@ final class TransactionCommands {
         if (queue.isOpen()) {
             throw new CommandException("ERR WATCH inside MULTI is not allowed");
         }
-        List<byte[]> keys = arguments.keysFrom(1);
-        new PlanRunner.ResultsReply(
-                connection,
-                request,
-                keys.stream().<Operation>map(Operation.Revision::new).toList()) {
-            @Override
-            public void results(List<Result> revisions) {
-                try {
-                    for (int i = 0; i < keys.size(); i++) {
+        new Watch(connection, request, arguments.keysFrom(1)).start(Consistency.LINEARIZABLE);
+    }
 
-                        queue.watch(keys.get(i), revisions.get(i).number());
-                    }
-                } catch (CommandException e) {
-                    reply(REPLY_BYTES, out -> out.error(e.reply()));
-                    return;
+    private static final class Watch extends PendingRead implements ResultsReader {
+
+        private final List<byte[]> keys;
+
+        Watch(RespConnection connection, Request request, List<byte[]> keys) {
+            super(connection, request);
+            this.keys = keys;
+        }
+
+        @Override
+        void begin(ReadTerms terms) {
+            List<Operation> reads =
+                    keys.stream().<Operation>map(Operation.Revision::new).toList();
+            connection().server().keys().read(connection().login().caller(), reads, terms, this);
+        }
+
+        @Override
+        public void results(List<Result> revisions) {
+            try {
+                for (int i = 0; i < keys.size(); i++) {
+                    connection().queue().watch(keys.get(i), revisions.get(i).number());
                 }
-                reply(REPLY_BYTES, RespWriter::ok);
+            } catch (CommandException e) {
+                reply(REPLY_BYTES, out -> out.error(e.reply()));
+                return;
             }
-        }.start(Consistency.LINEARIZABLE);
+            reply(REPLY_BYTES, ReplyWriter::ok);
+        }
     }
 
     static void exec(RespConnection connection, Request request, Arguments arguments) {
@@ -74,26 +91,30 @@ final class TransactionCommands {
         CommandQueue.Contents contents = queue.take();
         Map<byte[], Long> watched = contents.watched();
         if (watched == null) {
-            connection.answer(request, RespWriter::nilArray);
+            connection.answer(request, ReplyWriter::nilArray);
             return;
         }
-        List<Plan> plans = new ArrayList<>();
+        List<Task> plans = new ArrayList<>();
         contents.commands().forEach(queued -> plans.add(plan(connection, queued)));
         // Without an operation, nobody would check the watched keys.
         List<Operation> checks = watched.keySet().stream()
                 .limit(1)
                 .<Operation>map(Operation.Get::withoutValue)
                 .toList();
-        Plan all = Plan.all(plans);
-        connection.plans().run(request, all.operations().isEmpty() ? new Plan(checks, all.reply()) : all, watched);
+        Task all = Task.all(plans);
+        Task checked = form -> {
+            Plan plan = all.plan(form);
+            return plan.operations().isEmpty() ? new Plan(checks, plan.reply()) : plan;
+        };
+        connection.plans().run(request, checked, watched);
     }
 
     /** Translates a command. One that is refused gets its error in the reply, and the others take effect. */
-    private static Plan plan(RespConnection connection, CommandQueue.Queued queued) {
+    private static Task plan(RespConnection connection, CommandQueue.Queued queued) {
         try {
             RespCommand.Planner planner = queued.command().planner();
             return planner != null
-                    ? planner.plan(connection, queued.arguments())
+                    ? planner.plan(connection, queued.arguments().in(connection.database())) // After an earlier SELECT.
                     : Plan.reply(out -> out.error("ERR "
                             + queued.command().name().toUpperCase(Locale.ROOT) + " is not supported in a transaction"));
         } catch (CommandException e) {

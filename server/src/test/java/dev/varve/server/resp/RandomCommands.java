@@ -206,9 +206,13 @@ final class RandomCommands {
         if (command == null) {
             return true;
         }
-        if (command.firstKey() > 0) {
-            int last = command.lastKey() < 0 ? words.size() + command.lastKey() : command.lastKey();
-            for (int i = command.firstKey(); i <= last && i < words.size(); i += command.keyStep()) {
+        if (command.keys().first() > 0) {
+            int last = command.keys().last() < 0
+                    ? words.size() + command.keys().last()
+                    : command.keys().last();
+            for (int i = command.keys().first();
+                    i <= last && i < words.size();
+                    i += command.keys().step()) {
                 if (words.get(i).isEmpty()) {
                     return false;
                 }

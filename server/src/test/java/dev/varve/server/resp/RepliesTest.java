@@ -69,7 +69,7 @@ class RepliesTest {
             MSET a 1 b 2 | DBSIZE = :2 | WAIT 1 100 = :0 | LASTSAVE = :...
             HELLO 4 = -NOPROTO unsupported protocol version | HELLO x = -ERR Protocol version is not an integer...
             READONLY = +OK | GET none = $-1 | READWRITE = +OK
-            SELECT 0 = +OK | SELECT 1 = -ERR DB index is out of range
+            SELECT 0 = +OK | SELECT 16 = -ERR DB index is out of range
             CONFIG GET save = *2 $4 save $0 | CONFIG GET append* = *2 $10 appendonly $3 yes
             ROLE = *3 $6 master... | TYPE none = +none | OBJECT ENCODING none = $-1
             EVALSHA 0123456789012345678901234567890123456789 1 k v = -NOSCRIPT No matching script. Please use EVAL.
@@ -81,14 +81,14 @@ class RepliesTest {
             HELLO 2 = *14 $6 server $5 redis $7 version $5 7.2.4 $5 proto :2...
             GET none = $-1 | KEYS none = *0 | CONFIG GET none = *0 | MGET none = *1 $-1
             HELLO 3 = %7... | GET none = _ | KEYS none = *0 | CONFIG GET none = %0 | MGET none = *1 _
-            LPUSH queue job = -ERR unknown command 'LPUSH', with args beginning with: 'queue' 'job'
+            LPISH queue job = -ERR unknown command 'LPISH', with args beginning with: 'queue' 'job'
             COMMAND INFO get none = *2 *10 $3 get :2 *2 +readonly +fast :1 :1 :1...
             COMMAND INFO none = *1 *-1 | COMMAND DOCS get = *0
             CONFIG SET notify-keyspace-events KEA = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $3 KEA
             CLIENT TRACKING ON = -ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
             CLIENT SETINFO LIB-NAME jedis = +OK | CLIENT SETINFO LIB-VER 8 = +OK
-            HGETALL session = -ERR unknown command 'HGETALL'...
+            GEOPOS map = -ERR unknown command 'GEOPOS', since Varve does not support geo...
             EVAL return(redis.call('get','undeclared')) 0 = -ERR Varve does not run Lua...
             """;
 

@@ -1,32 +1,31 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
-import dev.varve.service.SizeLimits;
-import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a command asks of the store. A transaction carries out the operations of several plans as one write.
  *
  * @param operations are carried out in this order. If all are reads, the command is no write
  * @param reply encodes their results
+ * @param crossesDatabases whether it writes to another database than that of the command
  */
-record Plan(List<Operation> operations, Reply reply) {
+public record Plan(List<Operation> operations, Reply reply, boolean crossesDatabases) implements Task {
 
-    private static final Result DONE = new Result(null, 1, null);
-    private static final Result NOT_DONE = new Result(null, 0, null);
+    public Plan(List<Operation> operations, Reply reply) {
+        this(operations, reply, false);
+    }
 
     /** Encodes the reply to a command. */
     @FunctionalInterface
-    interface Reply {
+    public interface Reply {
 
         /**
          * Encodes the reply.
@@ -34,16 +33,16 @@ record Plan(List<Operation> operations, Reply reply) {
          * @param results one for each operation of the plan
          * @param times when they were carried out
          */
-        void write(List<Result> results, Times times, RespWriter out);
+        void write(List<Result> results, Times times, ReplyWriter out);
     }
 
     /** A reply that depends on the only operation of a plan. */
     @FunctionalInterface
-    interface SingleReply {
-        void write(Result result, RespWriter out);
+    public interface SingleReply {
+        void write(Result result, ReplyWriter out);
     }
 
-    static Plan of(Operation operation, SingleReply reply) {
+    public static Plan of(Operation operation, SingleReply reply) {
         return new Plan(List.of(operation), (results, times, out) -> {
             Result result = results.getFirst();
             Result.Failure failure = result.failure();
@@ -56,17 +55,40 @@ record Plan(List<Operation> operations, Reply reply) {
     }
 
     /** A command that needs nothing of the store. */
-    static Plan reply(Consumer<RespWriter> reply) {
+    public static Plan reply(Consumer<ReplyWriter> reply) {
         return new Plan(List.of(), (results, times, out) -> reply.accept(out));
     }
 
-    private static String text(Result.Failure failure) {
+    /** A command whose only operation returns the encoded reply. Only a {@link RespEncoder} can take that. */
+    public static Plan encoded(EncodedOperation operation) {
+        return of(operation, (result, out) -> ((RespEncoder) out).encoded(Objects.requireNonNull(result.value())));
+    }
+
+    @Override
+    public Plan plan(Form form) {
+        return this;
+    }
+
+    /** Applies the operations and writes the reply. After a failure, the later operations that write are left out. */
+    void run(KeyView view, ReplyWriter out) {
+        List<Result> results = new ArrayList<>(operations.size());
+        Result failed = null;
+        for (Operation operation : operations) {
+            Result result = failed == null || operation.onlyReads() ? operation.apply(view) : failed;
+            failed = result.failure() == null ? failed : result;
+            results.add(result);
+        }
+        reply.write(results, view.times(), out);
+    }
+
+    static String text(Result.Failure failure) {
         return switch (failure) {
             case NOT_A_NUMBER -> "ERR value is not an integer or out of range";
             case OUT_OF_RANGE -> "ERR increment or decrement would overflow";
             case NOT_A_DECIMAL -> "ERR value is not a valid float";
             case NO_SUCH_KEY -> "ERR no such key";
-            case WRONG_TYPE -> "WRONGTYPE Operation against a key holding the wrong kind of value";
+            case WRONG_TYPE -> CommandException.wrongType().reply();
+            case SEND_AGAIN -> throw new IllegalStateException("the command has no reply yet");
             case TOO_LARGE, RESULTS_TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
         };
     }
@@ -86,53 +108,8 @@ record Plan(List<Operation> operations, Reply reply) {
         });
     }
 
-    /** Returns the results of a {@linkplain #plainWrite plain write} that was made, or was not. */
-    List<Result> done(boolean made) {
-        return Collections.nCopies(operations.size(), made ? DONE : NOT_DONE);
-    }
-
-    /** Returns the operation if it is the only one, and sets a value whatever the key is; otherwise null. */
-    Operation.@Nullable Set plainSet() {
-        return operations.size() == 1 && operations.getFirst() instanceof Operation.Set set && isPlain(set)
-                ? set
-                : null;
-    }
-
-    private static boolean isPlain(Operation.Set set) {
-        return set.only() == Operation.Set.Only.ALWAYS && set.expiry().equals(Expiry.NEVER) && !set.returnsOld();
-    }
-
-    /**
-     * Returns the same write without operations, or null if it depends on old values. Nodes of every version can do it.
-     *
-     * @param watches whether it gets conditions. Those of a plain write need the right to write their keys
-     */
-    @Nullable
-    Write plainWrite(SizeLimits limits, boolean watches) {
-        Write write = new Write();
-        if (operations.getFirst().deletesAll() && operations.stream().allMatch(Operation.DeleteAll.class::isInstance)) {
-            return write.deleteRange(KeyRange.all());
-        }
-        if (watches) {
-            return null;
-        }
-        if (operations.size() == 1
-                && operations.getFirst() instanceof Operation.Delete delete
-                && delete.keysWithValue().isEmpty()
-                && delete.key().length <= limits.keyBytesMax()) {
-            return write.delete(delete.key()).ifExists(delete.key());
-        }
-        for (Operation operation : operations) {
-            if (!(operation instanceof Operation.Set set) || !isPlain(set)) {
-                return null;
-            }
-            write.put(set.key(), set.value());
-        }
-        return write;
-    }
-
     /** Returns whether the command changes nothing, so that any node can carry it out. */
-    boolean onlyReads() {
+    public boolean onlyReads() {
         for (Operation operation : operations) {
             if (!operation.onlyReads()) {
                 return false;
@@ -142,7 +119,7 @@ record Plan(List<Operation> operations, Reply reply) {
     }
 
     /** Returns whether the reply can contain a stored value. */
-    boolean returnsValues() {
+    public boolean returnsValues() {
         for (Operation operation : operations) {
             if (operation.returnsValue()) {
                 return true;

@@ -1,11 +1,13 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
 import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
-import dev.varve.redis.Arguments;
-import dev.varve.redis.CommandException;
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
@@ -17,13 +19,42 @@ final class KeyCommands {
 
     private KeyCommands() {}
 
+    static Family family() {
+        return new Family("keyspace", ClusterLevel.TRANSACTIONS)
+                .read("exists", -2, Keys.ALL, PlanFunction.of(KeyCommands::exists), Flag.FAST)
+                .read("touch", -2, Keys.ALL, PlanFunction.of(KeyCommands::exists), Flag.FAST)
+                .read("type", 2, Keys.FIRST, PlanFunction.of(KeyCommands::type), Flag.FAST)
+                .write("del", -2, Keys.ALL, PlanFunction.of(KeyCommands::del))
+                .write("unlink", -2, Keys.ALL, PlanFunction.of(KeyCommands::del), Flag.FAST)
+                .write("rename", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::rename))
+                .write("renamenx", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::renamenx), Flag.FAST)
+                .write("copy", -3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::copy), Flag.DENY_OOM)
+                .write("move", 3, Keys.FIRST, PlanFunction.of(KeyCommands::move), Flag.FAST)
+                .write(
+                        "flushdb",
+                        -1,
+                        Keys.NONE,
+                        new PlanFunction(KeyCommands::flushdb, KeyCommands::flushall),
+                        Flag.DANGEROUS)
+                .write("flushall", -1, Keys.NONE, PlanFunction.of(KeyCommands::flushall), Flag.DANGEROUS)
+                .write("expire", -3, Keys.FIRST, PlanFunction.of(KeyCommands::expire), Flag.FAST)
+                .write("pexpire", -3, Keys.FIRST, PlanFunction.of(KeyCommands::pexpire), Flag.FAST)
+                .write("expireat", -3, Keys.FIRST, PlanFunction.of(KeyCommands::expireat), Flag.FAST)
+                .write("pexpireat", -3, Keys.FIRST, PlanFunction.of(KeyCommands::pexpireat), Flag.FAST)
+                .write("persist", 2, Keys.FIRST, PlanFunction.of(KeyCommands::persist), Flag.FAST)
+                .read("ttl", 2, Keys.FIRST, PlanFunction.of(KeyCommands::ttl), Flag.FAST)
+                .read("pttl", 2, Keys.FIRST, PlanFunction.of(KeyCommands::pttl), Flag.FAST)
+                .read("expiretime", 2, Keys.FIRST, PlanFunction.of(KeyCommands::expiretime), Flag.FAST)
+                .read("pexpiretime", 2, Keys.FIRST, PlanFunction.of(KeyCommands::pexpiretime), Flag.FAST);
+    }
+
     // ---- Keys ----
 
-    static Plan del(Arguments arguments) {
+    private static Plan del(Arguments arguments) {
         return counted(arguments, key -> new Operation.Delete(key, null));
     }
 
-    static Plan exists(Arguments arguments) {
+    private static Plan exists(Arguments arguments) {
         return new Plan(reads(arguments), (results, times, out) -> out.integer(present(results)));
     }
 
@@ -44,66 +75,107 @@ final class KeyCommands {
                         out.integer(results.stream().mapToLong(Result::number).sum()));
     }
 
-    static Plan type(Arguments arguments) {
+    private static Plan type(Arguments arguments) {
         return Plan.of(
                 Operation.Get.withoutValue(arguments.key(1)),
-                (result, out) -> out.simple(result.value() == null ? "none" : "string"));
+                (result, out) -> out.simple(
+                        result.value() == null ? "none" : result.type().text()));
     }
 
-    static Plan rename(Arguments arguments) {
+    private static Plan rename(Arguments arguments) {
         return Plan.of(new Operation.Copy(arguments.key(1), arguments.key(2), true, true), (result, out) -> out.ok());
     }
 
-    static Plan renamenx(Arguments arguments) {
+    private static Plan renamenx(Arguments arguments) {
         return Plan.of(
                 new Operation.Copy(arguments.key(1), arguments.key(2), true, false),
                 (result, out) -> out.integer(result.number()));
     }
 
-    /** {@code COPY source destination [DB 0] [REPLACE]}. */
-    static Plan copy(Arguments arguments) {
+    /** {@code COPY source destination [DB number] [REPLACE]}. */
+    private static Plan copy(Arguments arguments) {
         boolean replaces = false;
+        Database target = arguments.database();
         for (int i = 3; i < arguments.size(); i++) {
             if (arguments.is(i, "REPLACE")) {
                 replaces = true;
             } else if (arguments.is(i, "DB") && i + 1 < arguments.size()) {
-                arguments.requireDatabase(++i);
+                target = arguments.database(++i);
             } else {
                 throw CommandException.syntax();
             }
         }
-        if (Arrays.equals(arguments.bytes(1), arguments.bytes(2))) {
-            throw new CommandException("ERR source and destination objects are the same");
-        }
-        return Plan.of(
-                new Operation.Copy(arguments.key(1), arguments.key(2), false, replaces),
-                (result, out) -> out.integer(result.number()));
+        return transfer(arguments, 2, target, false, replaces);
     }
 
-    static Plan flush(Arguments arguments) {
+    /** {@code MOVE key number}. */
+    private static Plan move(Arguments arguments) {
+        return transfer(arguments, 1, arguments.database(2), true, false);
+    }
+
+    /** Copies or moves the first key to a database, where it gets the name that an argument has. */
+    private static Plan transfer(Arguments arguments, int name, Database target, boolean moves, boolean replaces) {
+        byte[] from = arguments.key(1);
+        byte[] to = arguments.in(target).key(name);
+        if (Arrays.equals(from, to)) {
+            throw new CommandException("ERR source and destination objects are the same");
+        }
+        return new Plan(
+                List.of(new Operation.Copy(from, to, moves, replaces)),
+                (results, times, out) -> out.integer(results.getFirst().number()), // Also 0 for a missing key.
+                target.number() != arguments.database().number());
+    }
+
+    /** Deletes the keys of one database. */
+    private record DeleteRanges(List<KeyRange> deletedRanges) implements Operation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of();
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            deletedRanges.forEach(view::deleteKeys);
+            return Result.of(true);
+        }
+    }
+
+    private static Plan flushdb(Arguments arguments) {
+        Database database = arguments.database();
+        return database.count() == 1
+                ? flushall(arguments)
+                : flush(arguments, new DeleteRanges(database.ranges(new byte[0])));
+    }
+
+    private static Plan flushall(Arguments arguments) {
+        return flush(arguments, new Operation.DeleteAll());
+    }
+
+    private static Plan flush(Arguments arguments, Operation operation) {
         boolean valid = arguments.size() == 1
                 || (arguments.size() == 2 && (arguments.is(1, "SYNC") || arguments.is(1, "ASYNC")));
         if (!valid) {
             throw CommandException.syntax();
         }
-        return Plan.of(new Operation.DeleteAll(), (result, out) -> out.ok());
+        return Plan.of(operation, (result, out) -> out.ok());
     }
 
     // ---- Expiry ----
 
-    static Plan expire(Arguments arguments) {
+    private static Plan expire(Arguments arguments) {
         return expire(arguments, true, false, "expire");
     }
 
-    static Plan pexpire(Arguments arguments) {
+    private static Plan pexpire(Arguments arguments) {
         return expire(arguments, false, false, "pexpire");
     }
 
-    static Plan expireat(Arguments arguments) {
+    private static Plan expireat(Arguments arguments) {
         return expire(arguments, true, true, "expireat");
     }
 
-    static Plan pexpireat(Arguments arguments) {
+    private static Plan pexpireat(Arguments arguments) {
         return expire(arguments, false, true, "pexpireat");
     }
 
@@ -154,17 +226,17 @@ final class KeyCommands {
                         : present ? Operation.Expire.Deadlines.PRESENT : Operation.Expire.Deadlines.ALWAYS;
     }
 
-    static Plan persist(Arguments arguments) {
+    private static Plan persist(Arguments arguments) {
         return Plan.of(
                 new Operation.Expire(arguments.key(1), Expiry.NEVER, Operation.Expire.Deadlines.ALWAYS, null),
                 (result, out) -> out.integer(result.number()));
     }
 
-    static Plan ttl(Arguments arguments) {
+    private static Plan ttl(Arguments arguments) {
         return time(arguments, (deadline, times) -> rounded(left(deadline, times) / MILLISECOND));
     }
 
-    static Plan pttl(Arguments arguments) {
+    private static Plan pttl(Arguments arguments) {
         return time(arguments, (deadline, times) -> left(deadline, times) / MILLISECOND);
     }
 
@@ -172,11 +244,11 @@ final class KeyCommands {
         return Math.max(0, deadline - times.clusterMicros());
     }
 
-    static Plan expiretime(Arguments arguments) {
+    private static Plan expiretime(Arguments arguments) {
         return time(arguments, (deadline, times) -> rounded(wallMillis(deadline, times)));
     }
 
-    static Plan pexpiretime(Arguments arguments) {
+    private static Plan pexpiretime(Arguments arguments) {
         return time(arguments, KeyCommands::wallMillis);
     }
 

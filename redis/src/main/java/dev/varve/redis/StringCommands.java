@@ -1,11 +1,11 @@
-package dev.varve.server.resp;
+package dev.varve.redis;
 
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.redis.Arguments;
-import dev.varve.redis.CommandException;
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -13,7 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Translates the commands for strings and numbers into operations. */
-final class StringCommands {
+public final class StringCommands {
 
     private static final long MILLISECOND = 1000;
     private static final long SECOND = 1000 * MILLISECOND;
@@ -24,7 +24,45 @@ final class StringCommands {
 
     private StringCommands() {}
 
-    static void value(Result result, RespWriter out) {
+    static Family family() {
+        return new Family("string", ClusterLevel.TRANSACTIONS)
+                .read("get", 2, Keys.FIRST, PlanFunction.of(StringCommands::get), Flag.FAST)
+                .read("mget", -2, Keys.ALL, PlanFunction.of(StringCommands::mget), Flag.FAST)
+                .read("strlen", 2, Keys.FIRST, PlanFunction.of(StringCommands::strlen), Flag.FAST)
+                .read("getrange", 4, Keys.FIRST, PlanFunction.of(StringCommands::getrange))
+                .read("substr", 4, Keys.FIRST, PlanFunction.of(StringCommands::getrange))
+                .write("set", -3, Keys.FIRST, PlanFunction.of(StringCommands::set), Flag.DENY_OOM)
+                .write("setnx", 3, Keys.FIRST, PlanFunction.of(StringCommands::setnx), Flag.DENY_OOM, Flag.FAST)
+                .write("setex", 4, Keys.FIRST, PlanFunction.of(StringCommands::setex), Flag.DENY_OOM)
+                .write("psetex", 4, Keys.FIRST, PlanFunction.of(StringCommands::psetex), Flag.DENY_OOM)
+                .write(
+                        "getset",
+                        3,
+                        Keys.FIRST,
+                        PlanFunction.of(StringCommands::getset),
+                        Flag.DENY_OOM,
+                        Flag.FAST,
+                        Flag.TAKES)
+                .write("getdel", 2, Keys.FIRST, PlanFunction.of(StringCommands::getdel), Flag.FAST, Flag.TAKES)
+                .write("getex", -2, Keys.FIRST, PlanFunction.of(StringCommands::getex), Flag.FAST)
+                .write("mset", -3, Keys.range(1, -1, 2), PlanFunction.of(StringCommands::mset), Flag.DENY_OOM)
+                .write("msetnx", -3, Keys.range(1, -1, 2), PlanFunction.of(StringCommands::msetnx), Flag.DENY_OOM)
+                .write("append", 3, Keys.FIRST, PlanFunction.of(StringCommands::append), Flag.DENY_OOM, Flag.FAST)
+                .write("setrange", 4, Keys.FIRST, PlanFunction.of(StringCommands::setrange), Flag.DENY_OOM)
+                .write("incr", 2, Keys.FIRST, PlanFunction.of(StringCommands::incr), Flag.DENY_OOM, Flag.FAST)
+                .write("decr", 2, Keys.FIRST, PlanFunction.of(StringCommands::decr), Flag.DENY_OOM, Flag.FAST)
+                .write("incrby", 3, Keys.FIRST, PlanFunction.of(StringCommands::incrby), Flag.DENY_OOM, Flag.FAST)
+                .write("decrby", 3, Keys.FIRST, PlanFunction.of(StringCommands::decrby), Flag.DENY_OOM, Flag.FAST)
+                .write(
+                        "incrbyfloat",
+                        3,
+                        Keys.FIRST,
+                        PlanFunction.of(StringCommands::incrbyfloat),
+                        Flag.DENY_OOM,
+                        Flag.FAST);
+    }
+
+    static void value(Result result, ReplyWriter out) {
         byte[] value = result.value();
         if (value == null) {
             out.nil();
@@ -33,11 +71,11 @@ final class StringCommands {
         }
     }
 
-    private static void number(Result result, RespWriter out) {
+    private static void number(Result result, ReplyWriter out) {
         out.integer(result.number());
     }
 
-    private static void okOrNil(Result result, RespWriter out) {
+    private static void okOrNil(Result result, ReplyWriter out) {
         if (result.number() == 1) {
             out.ok();
         } else {
@@ -47,11 +85,11 @@ final class StringCommands {
 
     // ---- Reads ----
 
-    static Plan get(Arguments arguments) {
+    private static Plan get(Arguments arguments) {
         return Plan.of(new Operation.Get(arguments.key(1)), StringCommands::value);
     }
 
-    static Plan mget(Arguments arguments) {
+    private static Plan mget(Arguments arguments) {
         return new Plan(
                 arguments.keysFrom(1).stream()
                         .<Operation>map(Operation.Get::new)
@@ -62,7 +100,7 @@ final class StringCommands {
                 });
     }
 
-    static Plan strlen(Arguments arguments) {
+    private static Plan strlen(Arguments arguments) {
         return Plan.of(new Operation.Get(arguments.key(1)), (result, out) -> out.integer(length(result)));
     }
 
@@ -71,7 +109,7 @@ final class StringCommands {
         return value == null ? 0 : value.length;
     }
 
-    static Plan getrange(Arguments arguments) {
+    private static Plan getrange(Arguments arguments) {
         long first = arguments.number(2);
         long last = arguments.number(3);
         return Plan.of(new Operation.Get(arguments.key(1)), (result, out) -> {
@@ -93,7 +131,7 @@ final class StringCommands {
     // ---- Writes ----
 
     /** {@code SET key value [NX | XX | IFEQ value] [GET] [EX | PX | EXAT | PXAT time | KEEPTTL]}. */
-    static Plan set(Arguments arguments) {
+    private static Plan set(Arguments arguments) {
         int time = 0;
         boolean keepsTime = false;
         Operation.Set.Only only = Operation.Set.Only.ALWAYS;
@@ -156,24 +194,24 @@ final class StringCommands {
     }
 
     /** Converts a time into microseconds. Times beyond 290,000 years become the latest one. */
-    static long micros(long time, boolean seconds) {
+    public static long micros(long time, boolean seconds) {
         long unit = seconds ? SECOND : MILLISECOND;
         long max = Long.MAX_VALUE / unit;
         return time > max ? Long.MAX_VALUE : time < -max ? -Long.MAX_VALUE : time * unit;
     }
 
-    static Plan setnx(Arguments arguments) {
+    private static Plan setnx(Arguments arguments) {
         return Plan.of(
                 new Operation.Set(
                         arguments.key(1), arguments.bytes(2), Expiry.NEVER, Operation.Set.Only.ABSENT, null, false),
                 StringCommands::number);
     }
 
-    static Plan setex(Arguments arguments) {
+    private static Plan setex(Arguments arguments) {
         return setWithTime(arguments, true, "setex");
     }
 
-    static Plan psetex(Arguments arguments) {
+    private static Plan psetex(Arguments arguments) {
         return setWithTime(arguments, false, "psetex");
     }
 
@@ -184,19 +222,19 @@ final class StringCommands {
                 StringCommands::okOrNil);
     }
 
-    static Plan getset(Arguments arguments) {
+    private static Plan getset(Arguments arguments) {
         return Plan.of(
                 new Operation.Set(
                         arguments.key(1), arguments.bytes(2), Expiry.NEVER, Operation.Set.Only.ALWAYS, null, true),
                 StringCommands::value);
     }
 
-    static Plan getdel(Arguments arguments) {
+    private static Plan getdel(Arguments arguments) {
         return Plan.of(new Operation.Delete(arguments.key(1), null, true), StringCommands::value);
     }
 
     /** {@code GETEX key [EX | PX | EXAT | PXAT time | PERSIST]}. */
-    static Plan getex(Arguments arguments) {
+    private static Plan getex(Arguments arguments) {
         Operation get = new Operation.Get(arguments.key(1));
         Expiry expiry;
         if (arguments.size() == 2) {
@@ -218,11 +256,12 @@ final class StringCommands {
         } else {
             throw CommandException.syntax();
         }
-        Operation expire = new Operation.Expire(arguments.bytes(1), expiry, Operation.Expire.Deadlines.ALWAYS, null);
-        return new Plan(List.of(get, expire), (results, times, out) -> value(results.getFirst(), out));
+        Operation expire = new Operation.Expire(arguments.key(1), expiry, Operation.Expire.Deadlines.ALWAYS, null);
+        return new Plan(
+                List.of(get, expire), Plan.of(get, StringCommands::value).reply());
     }
 
-    static Plan mset(Arguments arguments) {
+    private static Plan mset(Arguments arguments) {
         requirePairs(arguments, "mset");
         List<Operation> operations = new ArrayList<>();
         for (int i = 1; i < arguments.size(); i += 2) {
@@ -231,7 +270,7 @@ final class StringCommands {
         return new Plan(operations, (results, times, out) -> out.ok());
     }
 
-    static Plan msetnx(Arguments arguments) {
+    private static Plan msetnx(Arguments arguments) {
         requirePairs(arguments, "msetnx");
         List<byte[]> keys = new ArrayList<>();
         List<byte[]> values = new ArrayList<>();
@@ -248,11 +287,11 @@ final class StringCommands {
         }
     }
 
-    static Plan append(Arguments arguments) {
+    private static Plan append(Arguments arguments) {
         return Plan.of(new Operation.Append(arguments.key(1), arguments.bytes(2)), StringCommands::number);
     }
 
-    static Plan setrange(Arguments arguments) {
+    private static Plan setrange(Arguments arguments) {
         long offset = arguments.number(2);
         if (offset < 0) {
             throw new CommandException("ERR offset is out of range");
@@ -264,19 +303,19 @@ final class StringCommands {
 
     // ---- Numbers ----
 
-    static Plan incr(Arguments arguments) {
+    private static Plan incr(Arguments arguments) {
         return add(arguments, 1);
     }
 
-    static Plan decr(Arguments arguments) {
+    private static Plan decr(Arguments arguments) {
         return add(arguments, -1);
     }
 
-    static Plan incrby(Arguments arguments) {
+    private static Plan incrby(Arguments arguments) {
         return add(arguments, arguments.number(2));
     }
 
-    static Plan decrby(Arguments arguments) {
+    private static Plan decrby(Arguments arguments) {
         long by = arguments.number(2);
         if (by == Long.MIN_VALUE) {
             throw new CommandException("ERR decrement would overflow");
@@ -288,11 +327,19 @@ final class StringCommands {
         return Plan.of(new Operation.Add(arguments.key(1), by), StringCommands::number);
     }
 
-    static Plan incrbyfloat(Arguments arguments) {
+    private static Plan incrbyfloat(Arguments arguments) {
         @Nullable BigDecimal by = Numbers.parseDecimal(arguments.bytes(2));
         if (by == null) {
-            throw new CommandException("ERR value is not a valid float");
+            throw new CommandException(
+                    isInfinite(arguments)
+                            ? "ERR increment would produce NaN or Infinity"
+                            : "ERR value is not a valid float");
         }
         return Plan.of(new Operation.AddDecimal(arguments.key(1), by), StringCommands::value);
+    }
+
+    private static boolean isInfinite(Arguments arguments) {
+        return arguments.bytes(2).length <= "+infinity".length()
+                && arguments.text(2).matches("(?i)[+-]?inf(inity)?");
     }
 }

@@ -1,0 +1,59 @@
+package dev.varve.commands.operations;
+
+import dev.varve.storage.format.ClusterLevel;
+
+/**
+ * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own, and
+ * needs {@link ClusterLevel#REDIS}. The request row of a named command remembers its result.
+ */
+public interface EncodedOperation extends Operation {
+
+    /** Reads operations on the leader. */
+    @FunctionalInterface
+    interface Decoder {
+
+        /** For a node that is not part of a server. */
+        Decoder NONE = bytes -> {
+            throw new IllegalArgumentException("this node cannot read encoded operations");
+        };
+
+        /**
+         * Returns the operation that has {@linkplain #encode written} these bytes.
+         *
+         * @throws IllegalArgumentException if they are no operation
+         */
+        EncodedOperation decode(byte[] bytes);
+    }
+
+    byte[] encode();
+
+    @Override
+    default int level() {
+        return ClusterLevel.REDIS;
+    }
+
+    /** Returns whether the result must survive a change of the leader, even if the command starts on the leader. */
+    default boolean needsName() {
+        return false;
+    }
+
+    /** Returns whether a command whose outcome is in doubt is repeated beyond its deadline, since its client waits. */
+    default boolean isRepeatedUntilKnown() {
+        return false;
+    }
+
+    /** Returns how much longer than other writes the operation may take. */
+    default long extraNanos() {
+        return 0;
+    }
+
+    /** Returns the form for a write that has commands of others. It may fail as {@link Result.Failure#SEND_AGAIN}. */
+    default EncodedOperation inPipeline() {
+        return this;
+    }
+
+    /** Returns the form that is sent after {@link Result.Failure#SEND_AGAIN}. It must not fail in that way. */
+    default EncodedOperation complete() {
+        return this;
+    }
+}

@@ -1,0 +1,185 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.storage.KeyRange;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A Redis command as an operation. It calls the command's function, and its result is the encoded reply. So a new
+ * command needs no codec. Immutable.
+ */
+public final class RedisCall implements EncodedOperation, Task {
+
+    private final RedisCommand command;
+    private final Arguments arguments;
+    private final boolean version3;
+    private final RedisNode node;
+    private final boolean untilKnown;
+
+    /** The operations of a command that has a {@link PlanFunction}. They are made before any lock is taken. */
+    private final @Nullable Plan plan;
+
+    private final List<byte[]> keys;
+
+    /**
+     * Creates the call of a command whose arguments have the right number.
+     *
+     * @param arguments {@linkplain Arguments#in with their database}
+     * @throws CommandException if the command is refused whatever the keys hold
+     */
+    public RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node) {
+        this(command, arguments, version3, node, false);
+    }
+
+    private RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node, boolean untilKnown) {
+        this.command = command;
+        this.arguments = arguments;
+        this.version3 = version3;
+        this.node = node;
+        this.untilKnown = untilKnown;
+        this.plan = command.function() instanceof PlanFunction planned
+                ? planned.planner().plan(arguments)
+                : null;
+        this.keys = plan == null ? namedKeys(command, arguments) : List.of();
+    }
+
+    private static List<byte[]> namedKeys(RedisCommand command, Arguments arguments) {
+        int[] indexes = command.keys().indexes(arguments);
+        List<byte[]> keys = new ArrayList<>(indexes.length);
+        for (int index : indexes) {
+            keys.add(arguments.key(index));
+        }
+        return keys;
+    }
+
+    /** Returns this call for a blocked client; see {@link #isRepeatedUntilKnown}. */
+    public RedisCall untilKnown() {
+        return new RedisCall(command, arguments, version3, node, true);
+    }
+
+    @Override
+    public Plan plan(Form form) {
+        if (plan == null || !(command.function() instanceof PlanFunction planned)) {
+            return Plan.encoded(this);
+        } else if (form == Form.DIRECT || plan.operations().isEmpty()) {
+            return plan;
+        }
+        boolean needsLevel = arguments.database().number() != 0 || plan.crossesDatabases();
+        if (form == Form.CALL || (needsLevel && !onlyReads())) {
+            return Plan.encoded(this);
+        }
+        return planned.older().equals(planned.planner())
+                ? plan
+                : planned.older().plan(arguments);
+    }
+
+    // ---- As an operation ----
+
+    @Override
+    public Result apply(KeyView view) {
+        ReplyBytes out = new ReplyBytes(version3, view);
+        try {
+            if (plan == null) {
+                command.function().run(new Call(arguments, arguments.database(), view, node), out);
+            } else {
+                plan.run(view, out);
+            }
+        } catch (CommandException e) {
+            out.clear();
+            out.error(e.reply());
+        }
+        return out.result();
+    }
+
+    @Override
+    public List<byte[]> keys() {
+        return plan == null ? keys : ofAll(plan, Operation::keys);
+    }
+
+    @Override
+    public List<byte[]> changedKeys() {
+        if (plan != null) {
+            return ofAll(plan, Operation::changedKeys);
+        }
+        return keys.subList(
+                0, onlyReads() ? 0 : Math.min(keys.size(), command.keys().changedMax()));
+    }
+
+    @Override
+    public List<byte[]> keysWithValue() {
+        return plan == null ? List.of() : ofAll(plan, Operation::keysWithValue);
+    }
+
+    @Override
+    public List<KeyRange> deletedRanges() {
+        return plan == null ? List.of() : ofAll(plan, Operation::deletedRanges);
+    }
+
+    private static <T> List<T> ofAll(Plan plan, Function<Operation, List<T>> part) {
+        if (plan.operations().size() == 1) {
+            return part.apply(plan.operations().getFirst());
+        }
+        List<T> all = new ArrayList<>();
+        plan.operations().forEach(operation -> all.addAll(part.apply(operation)));
+        return all;
+    }
+
+    @Override
+    public boolean deletesAll() {
+        return plan != null
+                && plan.operations().size() == 1
+                && plan.operations().getFirst().deletesAll();
+    }
+
+    @Override
+    public boolean returnsValue() {
+        return plan == null || plan.returnsValues();
+    }
+
+    @Override
+    public boolean onlyReads() {
+        return command.has(Flag.READ_ONLY);
+    }
+
+    @Override
+    public long sizeBytes() {
+        return arguments.sizeBytes();
+    }
+
+    @Override
+    public boolean needsName() {
+        return untilKnown || command.has(Flag.TAKES);
+    }
+
+    @Override
+    public boolean isRepeatedUntilKnown() {
+        return untilKnown;
+    }
+
+    // ---- Between nodes: docs/formats/raft-messages.md ----
+
+    @Override
+    public byte[] encode() {
+        ByteBuffer out = ByteBuffer.allocate(2 + arguments.encodedBytes());
+        arguments.encode(out.put(RedisNode.CALL).put((byte) (version3 ? 3 : 2)));
+        return out.array();
+    }
+
+    static RedisCall decode(ByteBuffer in, RedisNode node) {
+        boolean version3 = in.get() == 3;
+        Arguments arguments = Arguments.decode(in);
+        RedisCommand command = RedisCommands.find(arguments.bytes(0));
+        if (command == null || !command.accepts(arguments.size())) {
+            throw new IllegalArgumentException("unknown Redis command: " + arguments.shown(0));
+        }
+        return new RedisCall(command, arguments, version3, node);
+    }
+}

@@ -1,0 +1,29 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.EncodedOperation;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+
+/**
+ * What commands need of the node on which they run. Every server has one, also without a port for Redis clients,
+ * because every node may lead. Thread-safe.
+ */
+public final class RedisNode implements EncodedOperation.Decoder {
+
+    /** The first byte of an encoded {@link RedisCall}. */
+    static final byte CALL = 1;
+
+    @Override
+    public EncodedOperation decode(byte[] bytes) {
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        try {
+            byte tag = in.get();
+            return switch (tag) {
+                case CALL -> RedisCall.decode(in, this);
+                default -> throw new IllegalArgumentException("unknown kind of encoded operation: " + tag);
+            };
+        } catch (BufferUnderflowException | CommandException e) {
+            throw new IllegalArgumentException("a forwarded Redis command is malformed", e);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Times;
+import dev.varve.protocol.Problem;
+import dev.varve.redis.Plan;
+import dev.varve.redis.RespEncoder;
+import dev.varve.redis.Task;
+import dev.varve.service.Caller;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** A command or a transaction that a {@link Pipeline} carries out, and its reply. Used only on the event loop. */
+class PipedCommand extends RespConnection.Reply {
+
+    private static final int VALUE_HEAD_BYTES = 16;
+
+    /** The user who sent the command. The connection may have another one when it is submitted. */
+    final Caller caller;
+
+    final Task task;
+    final Plan direct;
+
+    /** Revisions that keys must still have; otherwise the reply is nil. */
+    final Map<byte[], Long> watched;
+
+    final Consistency consistency;
+    final boolean onlyReads;
+
+    /** The memory of the arguments. */
+    final long sizeBytes;
+
+    /** The part of that memory which is still reserved for this command. */
+    long heldBytes;
+
+    /** Whether the command forms a pipeline of its own. */
+    boolean alone;
+
+    /** Whether its operations are sent in their complete form. */
+    boolean complete;
+
+    /** The form in which the command was last submitted. */
+    Plan submitted;
+
+    /** Null if a watched key has changed. */
+    private @Nullable List<Result> results;
+
+    private @Nullable Times times;
+
+    PipedCommand(
+            RespConnection connection,
+            Request request,
+            Caller caller,
+            Task task,
+            Plan direct,
+            Map<byte[], Long> watched,
+            long leaseBytes) {
+        super(connection, request, leaseBytes);
+        this.caller = caller;
+        this.task = task;
+        this.direct = direct;
+        this.submitted = direct;
+        this.watched = watched;
+        this.consistency = connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
+        this.onlyReads = watched.isEmpty() && direct.onlyReads();
+        this.sizeBytes = leaseBytes;
+        this.heldBytes = leaseBytes;
+        this.alone = !watched.isEmpty();
+    }
+
+    /** Takes the results of the operations, or null if a watched key has changed. */
+    final void succeed(@Nullable List<Result> found, Times when) {
+        results = found;
+        times = when;
+        end(null);
+    }
+
+    /** @param problem null if the command has succeeded */
+    void end(@Nullable Problem problem) {
+        settle(problem);
+    }
+
+    @Override
+    protected final boolean isLate(long now) {
+        return false; // Its pipeline has the deadline.
+    }
+
+    @Override
+    final int valueBytes() {
+        int bytes = 0;
+        for (Result result : results == null ? List.<Result>of() : results) {
+            byte[] value = result.value();
+            bytes += value == null || value.length == 0 ? 0 : VALUE_HEAD_BYTES + value.length;
+        }
+        return bytes;
+    }
+
+    @Override
+    final void write(RespWriter out) {
+        encode(out);
+    }
+
+    final void encode(RespEncoder out) {
+        if (results == null) {
+            out.nilArray();
+        } else {
+            submitted.reply().write(results, Objects.requireNonNull(times), out);
+        }
+    }
+}

@@ -1,0 +1,201 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Times;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.Problem;
+import dev.varve.server.net.PendingAnswer;
+import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
+import dev.varve.service.ResultsReader;
+import dev.varve.service.ServiceException;
+import java.util.List;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Commands of one connection that go to the store together. If the store refuses them as a whole, nothing is written,
+ * and {@link PlanRunner} submits them singly. Used on the connection's event loop, unless a method says otherwise.
+ */
+abstract class Pipeline extends PendingAnswer implements ResultsReader {
+
+    static final int COMMANDS_MAX = 128;
+
+    /** The limit for the commands of a pipeline, and for their replies. A single command may exceed it. */
+    static final int BYTES_MAX = 1 << 20;
+
+    /** Replies to several commands need no reserved memory up to this size. A writable socket takes as much. */
+    private static final int FREE_BYTES = 128 << 10;
+
+    final RespConnection connection;
+    final List<PipedCommand> commands;
+    long deadlineNanos;
+
+    private boolean awaitsMemory;
+    private boolean over;
+
+    /** @param deadlineNanos is extended by the time that scripts may take */
+    Pipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
+        super(connection, 0);
+        this.connection = connection;
+        this.commands = commands;
+        this.deadlineNanos = deadlineNanos + extraNanos();
+    }
+
+    /** Submits the commands. */
+    abstract void start();
+
+    /** Returns the error for a pipeline whose deadline has passed. */
+    abstract Problem ifLate();
+
+    /** Returns whether the store still has the arguments, although the pipeline is over. */
+    boolean isInFlight() {
+        return false;
+    }
+
+    @Override
+    public final Request request() {
+        return commands.getFirst().request();
+    }
+
+    final long extraNanos() {
+        long nanos = 0;
+        for (PipedCommand command : commands) {
+            long own = 0;
+            for (Operation operation : command.direct.operations()) {
+                own += operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0;
+            }
+            nanos = Math.max(nanos, own);
+        }
+        return nanos;
+    }
+
+    final boolean isShared() {
+        return commands.size() > 1;
+    }
+
+    final boolean isOver() {
+        return over;
+    }
+
+    /** Called some times a second. */
+    final void tick(long now) {
+        if (now - deadlineNanos > 0) {
+            fail(
+                    awaitsMemory
+                            ? Refusals.overloaded("No memory became free for the request before its deadline.")
+                            : ifLate());
+        }
+    }
+
+    // ---- Memory for the replies ----
+
+    /** The size of replies that need no reserved memory. */
+    final int freeBytes() {
+        return isShared() ? FREE_BYTES : PendingRead.SMALL_BYTES_MAX;
+    }
+
+    @Override
+    public final long memoryFor(int valueBytes) {
+        RespServer server = connection.server();
+        if (valueBytes > server.shareBytes() || (isShared() && valueBytes > BYTES_MAX)) {
+            throw new ServiceException(ServiceException.Kind.TOO_LARGE, server.exceedsShare("the reply", valueBytes));
+        }
+        return valueBytes <= freeBytes() ? 0 : valueBytes;
+    }
+
+    @Override
+    public final void withMemory(long bytes, Runnable then) {
+        awaitsMemory = true;
+        connection.backlog().expect(bytes, () -> {
+            awaitsMemory = false;
+            then.run();
+        });
+        connection.plans().hurry();
+    }
+
+    @Override
+    public final Executor suspend() {
+        return step -> connection.later(() -> {
+            if (!over) {
+                step.run();
+            }
+        });
+    }
+
+    // ---- The end ----
+
+    /** Gives each command its part of the results; null if a watched key has changed. */
+    final void succeed(@Nullable List<Result> results) {
+        Times times = connection.server().now();
+        close();
+        int begin = 0;
+        for (PipedCommand command : commands) {
+            int end = begin + command.submitted.operations().size();
+            command.succeed(results == null || !isShared() ? results : results.subList(begin, end), times);
+            begin = end;
+        }
+        connection.plans().answered(true);
+    }
+
+    /** Handles a failure of the whole pipeline. If nothing was written, it may concern only one of the commands. */
+    final void refuse(Problem problem) {
+        if (isShared() && problem.code() != ErrorCode.OUTCOME_UNKNOWN) {
+            split(false);
+        } else {
+            fail(problem);
+        }
+    }
+
+    /** Has the commands submitted again, one at a time. */
+    final void split(boolean complete) {
+        leave();
+        for (PipedCommand command : commands) {
+            command.alone = true;
+            command.complete |= complete;
+        }
+        connection.plans().putBack(commands);
+    }
+
+    private void fail(Problem problem) {
+        boolean unknown = problem.code() == ErrorCode.OUTCOME_UNKNOWN;
+        close();
+        for (PipedCommand command : commands) {
+            command.end(unknown && command.onlyReads ? Refusals.deadlineExceeded() : problem);
+        }
+        connection.plans().answered(!unknown && !problem.code().retryLater());
+    }
+
+    /** Ends the pipeline without a reply. */
+    final void close() {
+        leave();
+        if (!isInFlight()) {
+            release(connection, commands);
+        }
+    }
+
+    private void leave() {
+        over = true;
+        connection.backlog().arrived();
+        connection.plans().left();
+    }
+
+    /** Frees the memory of commands, with one call for all small ones. */
+    static void release(RespConnection connection, Iterable<PipedCommand> commands) {
+        RequestMemory memory = connection.loop().network().memory();
+        long small = 0;
+        for (PipedCommand command : commands) {
+            if (RequestMemory.isLarge(command.heldBytes)) {
+                memory.release(command.heldBytes);
+            } else {
+                small += command.heldBytes;
+            }
+            command.heldBytes = 0;
+        }
+        if (small > 0) {
+            memory.of(0).release(small);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.protocol.Problem;
+import dev.varve.server.net.Refusals;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ServiceException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** A pipeline that only reads. It runs on this node, as of one revision. */
+final class ReadPipeline extends Pipeline {
+
+    ReadPipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
+        super(connection, commands, deadlineNanos);
+    }
+
+    @Override
+    void start() {
+        PipedCommand first = commands.getFirst();
+        List<Operation> operations = isShared() ? new ArrayList<>(commands.size()) : first.direct.operations();
+        for (PipedCommand command : commands) {
+            command.submitted = command.direct;
+            if (isShared()) {
+                operations.addAll(command.direct.operations());
+            }
+        }
+        connection
+                .server()
+                .keys()
+                .read(first.caller, operations, new ReadTerms(first.consistency, null, null, deadlineNanos), this);
+    }
+
+    @Override
+    public void results(List<Result> results) {
+        succeed(results);
+    }
+
+    @Override
+    public void failed(ServiceException failure) {
+        refuse(Errors.problem(failure));
+    }
+
+    @Override
+    Problem ifLate() {
+        return Refusals.deadlineExceeded();
+    }
+}

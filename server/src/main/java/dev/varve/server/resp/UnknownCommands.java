@@ -1,0 +1,60 @@
+package dev.varve.server.resp;
+
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * Refuses commands that Varve does not have. The error always begins as in Redis, because clients that probe for a
+ * command look for those words. For a command of Redis that is left out on purpose, it also says what is missing.
+ */
+final class UnknownCommands {
+
+    /** What Varve lacks, by the commands that need it. */
+    private static final Map<String, String> LEFT_OUT = new HashMap<>();
+
+    static {
+        add("Redis's format for dumps. Use COPY, or varve import redis://HOST", "dump restore restore-asking migrate");
+        add(
+                "geospatial indexes",
+                "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro"
+                        + " geosearch geosearchstore");
+        add("swapping databases. Use MOVE or RENAME", "swapdb");
+        add(
+                "the expiry of hash fields. Use EXPIRE on the key",
+                "hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetex hsetex");
+        add("Redis functions. Use EVAL", "function fcall fcall_ro");
+        add(
+                "Redis's diagnostics. Use the metrics of the HTTP port",
+                "monitor slowlog latency debug pfdebug pfselftest");
+        add("the Redis Cluster protocol. Every node takes every command", "cluster asking");
+        add("Redis's replication. Use varve cluster", "replicaof slaveof sync psync replconf failover waitaof");
+        add("saving on request. Every answered write is on disk", "save bgsave bgrewriteaof");
+        add("stopping the server by a command. Send it SIGTERM", "shutdown");
+    }
+
+    private UnknownCommands() {}
+
+    private static void add(String missing, String commands) {
+        for (String command : commands.split(" ", -1)) {
+            LEFT_OUT.put(command, missing);
+        }
+    }
+
+    static CommandException refusal(Arguments arguments) {
+        String name = arguments.shown(0);
+        String missing = LEFT_OUT.get(name.toLowerCase(Locale.ROOT));
+        if (missing != null) {
+            return new CommandException("ERR unknown command '" + name + "', since Varve does not support " + missing);
+        }
+        StringBuilder first = new StringBuilder();
+        for (int i = 1; i < arguments.size() && first.length() < Arguments.SHOWN_CHARACTERS_MAX; i++) {
+            String text = arguments.shown(i);
+            int room = Arguments.SHOWN_CHARACTERS_MAX - first.length();
+            first.append('\'').append(text, 0, Math.min(room, text.length())).append("' ");
+        }
+        return new CommandException("ERR unknown command '" + name + "', with args beginning with: " + first);
+    }
+}

@@ -1,0 +1,246 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.Problem;
+import dev.varve.redis.Plan;
+import dev.varve.redis.Task;
+import dev.varve.server.net.Refusals;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ServiceException;
+import dev.varve.service.WriteOutcome;
+import dev.varve.service.WriteTerms;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A pipeline that is one write. The memory for its replies must be there before the write is made, but only the leader
+ * knows their size. So it is first submitted with a small limit. If the replies are larger, the leader changes nothing
+ * and reports their size, and the pipeline is submitted again when it has the memory.
+ */
+final class WritePipeline extends Pipeline implements WriteOutcome {
+
+    /** A write that no leader takes fails this much earlier, so that the client learns that nothing was written. */
+    private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private static final Result DONE = Result.of(true);
+    private static final Result NOT_DONE = Result.of(false);
+
+    private int replyBytesMax = freeBytes();
+    private int operations;
+    private boolean plain;
+    private boolean raisesLevel;
+    private boolean inFlight;
+
+    // The outcome. Any thread writes it, before it completes this answer.
+    private @Nullable List<Result> results;
+    private @Nullable Problem failure;
+
+    WritePipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
+        super(connection, commands, deadlineNanos);
+    }
+
+    /** Returns whether a plan only sets values, whatever the keys hold. Such changes need no read. */
+    static boolean isPlain(Plan plan) {
+        for (Operation operation : plan.operations()) {
+            if (!(operation instanceof Operation.Set set)
+                    || set.only() != Operation.Set.Only.ALWAYS
+                    || !set.expiry().equals(Expiry.NEVER)
+                    || set.returnsOld()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    @Override
+    void start() {
+        if (connection.server().keys().hasRedisLevel() || !deletesRanges()) {
+            submit();
+        } else { // Another node may have raised the level. FLUSHDB must then leave the other databases alone.
+            ReadTerms terms = new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos - MARGIN_NANOS);
+            connection.server().keys().read(commands.getFirst().caller, List.of(), terms, this);
+        }
+    }
+
+    private boolean deletesRanges() {
+        for (PipedCommand command : commands) {
+            for (Operation operation : command.direct.operations()) {
+                if (!operation.deletesAll() && !operation.deletedRanges().isEmpty()) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    /** This node knows the level now. */
+    @Override
+    public void results(List<Result> none) {
+        submit();
+    }
+
+    private void submit() {
+        boolean hasLevel = connection.server().keys().hasRedisLevel();
+        choose(hasLevel ? Task.Form.DIRECT : Task.Form.OLDEST);
+        PipedCommand first = commands.getFirst();
+        Write write = plainWrite(hasLevel);
+        plain = write != null;
+        raisesLevel = false;
+        if (write == null) {
+            if (hasLevel) {
+                choose(Task.Form.CALL);
+            }
+            write = operations(hasLevel);
+        }
+        for (Map.Entry<byte[], Long> key : first.watched.entrySet()) {
+            write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
+        }
+        inFlight = true;
+        connection
+                .server()
+                .keys()
+                .write(first.caller, write, new WriteTerms(null, null, deadlineNanos - MARGIN_NANOS), this);
+    }
+
+    private void choose(Task.Form form) {
+        operations = 0;
+        for (PipedCommand command : commands) {
+            command.submitted = form == Task.Form.DIRECT ? command.direct : command.task.plan(form);
+            operations += command.submitted.operations().size();
+        }
+    }
+
+    /** Returns the write without operations, or null if it depends on old values. Nodes of every version can do it. */
+    private @Nullable Write plainWrite(boolean hasLevel) {
+        PipedCommand first = commands.getFirst();
+        List<Operation> own = first.submitted.operations();
+        Write write = new Write();
+        if (!isShared()
+                && own.getFirst().deletesAll()
+                && own.stream().allMatch(Operation.DeleteAll.class::isInstance)) {
+            return write.deleteRange(KeyRange.all());
+        } else if (!first.watched.isEmpty()) {
+            return null; // The conditions of a plain write need the right to write their keys.
+        } else if (!hasLevel
+                && operations == 1
+                && own.getFirst() instanceof Operation.Delete delete
+                && delete.keysWithValue().isEmpty()
+                && delete.key().length <= connection.server().limits().keyBytesMax()) {
+            return write.delete(delete.key()).ifExists(delete.key());
+        }
+        for (PipedCommand command : commands) {
+            if (!isPlain(command.submitted)) {
+                return null;
+            }
+        }
+        for (PipedCommand command : commands) {
+            for (Operation operation : command.submitted.operations()) {
+                Operation.Set set = (Operation.Set) operation;
+                write.put(set.key(), set.value());
+            }
+        }
+        return write;
+    }
+
+    private Write operations(boolean hasLevel) {
+        Write write = new Write();
+        boolean returnsValues = false;
+        for (PipedCommand command : commands) {
+            for (Operation operation : command.submitted.operations()) {
+                returnsValues |= operation.returnsValue();
+                raisesLevel |= !hasLevel && operation.level() >= ClusterLevel.REDIS;
+                write.add(operation instanceof EncodedOperation encoded ? form(encoded, command) : operation);
+            }
+        }
+        return write.continueOnFailure(returnsValues ? replyBytesMax : Integer.MAX_VALUE);
+    }
+
+    private EncodedOperation form(EncodedOperation operation, PipedCommand command) {
+        return command.complete ? operation.complete() : isShared() ? operation.inPipeline() : operation;
+    }
+
+    @Override
+    Problem ifLate() {
+        return inFlight ? Refusals.outcomeUnknown() : Refusals.deadlineExceeded();
+    }
+
+    @Override
+    boolean isInFlight() {
+        return inFlight;
+    }
+
+    // ---- From any thread ----
+
+    @Override
+    public void committed(long revision, List<Result> found) {
+        ended(plain ? Collections.nCopies(operations, DONE) : found, null);
+    }
+
+    @Override
+    public void conditionFailed(int condition, long keyRevision) {
+        ended(commands.getFirst().watched.isEmpty() ? List.of(NOT_DONE) : null, null);
+    }
+
+    @Override
+    public void failed(ServiceException cause) {
+        Problem problem = Errors.problem(cause);
+        // An operator's --max-level is meant to be lifted, as an old node is meant to be upgraded.
+        boolean lacksLevel = raisesLevel
+                && cause.kind() == ServiceException.Kind.INVALID_ARGUMENT
+                && !connection.server().keys().hasRedisLevel();
+        ended(null, lacksLevel ? new Problem(ErrorCode.NOT_READY, problem.detail(), "") : problem);
+    }
+
+    private void ended(@Nullable List<Result> found, @Nullable Problem problem) {
+        results = found;
+        failure = problem;
+        complete(problem);
+    }
+
+    // ---- On the event loop again ----
+
+    @Override
+    protected void completed() {
+        inFlight = false;
+        Result refusal = results == null ? DONE : results.getFirst();
+        if (isOver()) {
+            release(connection, commands);
+        } else if (failure != null) {
+            refuse(failure);
+        } else if (refusal.failure() == Result.Failure.SEND_AGAIN) {
+            split(true);
+        } else if (refusal.failure() == Result.Failure.RESULTS_TOO_LARGE) {
+            awaitMemory((int) refusal.number());
+        } else {
+            succeed(results);
+        }
+    }
+
+    private void awaitMemory(int neededBytes) {
+        try {
+            memoryFor(neededBytes);
+        } catch (ServiceException e) {
+            refuse(Errors.problem(e));
+            return;
+        }
+        // Replies that have grown since the last attempt may grow again.
+        long wanted = replyBytesMax > freeBytes() ? 2L * neededBytes : neededBytes;
+        replyBytesMax = (int) Math.min(wanted, connection.server().shareBytes());
+        deadlineNanos = connection.loop().now() + connection.requestNanos();
+        withMemory(replyBytesMax, () -> {
+            deadlineNanos = connection.loop().now() + connection.plans().writeNanos() + extraNanos();
+            submit();
+        });
+    }
+}
