@@ -55,7 +55,12 @@ final class BatchEncoder {
             switch (mutation) {
                 case Mutation.OfValue put ->
                     frames.put(
-                            first, put.key(), put.value(), put.deadlineMicros(), CollectionChanges.isHead(batch, put));
+                            first,
+                            Frames.USER,
+                            put.key(),
+                            put.value(),
+                            put.deadlineMicros(),
+                            CollectionChanges.isHead(batch, put));
                 case Mutation.Delete delete -> frames.add(FrameKind.DELETE, first, Frames.USER, delete.key(), NOTHING);
                 case Mutation.DeleteRange delete -> add(frames, first, delete.range());
             }

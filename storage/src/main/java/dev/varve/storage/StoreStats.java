@@ -19,7 +19,8 @@ package dev.varve.storage;
  * @param tableBytes bytes in them
  * @param memtables memtables, with those that wait for their flush
  * @param memtableBytes bytes in them
- * @param entries entries of the index, versions and tombstones counted: at least as many as there are keys
+ * @param entries entries of the index, versions and tombstones counted: at least as many as there are keys. The
+ *     members of collections do not count
  * @param flushes memtables flushed to tables
  * @param compactions merges of tables
  * @param compactedBytes bytes of tables written by them

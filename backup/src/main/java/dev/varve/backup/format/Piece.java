@@ -1,5 +1,6 @@
 package dev.varve.backup.format;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.UnsupportedVersionException;
@@ -64,6 +65,18 @@ public record Piece(PieceName name, EntryMark previous, Instant since, long offs
             revision += entry.type() == RecordType.WRITES && frames.first() ? 1 : 0;
         }
         return revision;
+    }
+
+    /** Returns the cluster level that a version must be able to read for entries whose checksums were verified. */
+    public static int level(List<LogEntry> entries) throws IOException {
+        int level = 0;
+        for (LogEntry entry : entries) {
+            FrameCursor frames = FrameCursor.trusted(entry.payload());
+            while (frames.next()) {
+                level = Math.max(level, ClusterLevel.neededBy(frames));
+            }
+        }
+        return level;
     }
 
     public void writeTo(OutputStream out) throws IOException {

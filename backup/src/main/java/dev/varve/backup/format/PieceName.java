@@ -7,8 +7,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The name of a piece, {@code log/TIMELINE/GROUP/FIRST-LAST-REVISION-TIME}. Finding a revision or a time needs only
- * names.
+ * The name of a piece, {@code log/TIMELINE/GROUP/FIRST-LAST-REVISION-TIME[-LEVEL]}. Finding a revision or a time needs
+ * only names.
  *
  * @param timeline the backup at which the timeline began; it may have been pruned
  * @param group the first index of the group. A group has about {@link #GROUP_PIECES} pieces, so that listings are short
@@ -16,9 +16,10 @@ import org.jspecify.annotations.Nullable;
  * @param lastIndex index of the last entry
  * @param lastRevision the revision after the last entry
  * @param until the wall-clock time before which the timeline has all writes with this piece
+ * @param level the cluster level that a version must be able to read for its entries. The name leaves out 0
  */
 public record PieceName(
-        BackupName timeline, long group, long firstIndex, long lastIndex, long lastRevision, Instant until) {
+        BackupName timeline, long group, long firstIndex, long lastIndex, long lastRevision, Instant until, int level) {
 
     /** The folder of all timelines. */
     public static final String FOLDER = "log";
@@ -28,8 +29,8 @@ public record PieceName(
 
     private static final String NUMBER = "(0|[1-9]\\d{0,17})";
     private static final Pattern GROUP = Pattern.compile(NUMBER);
-    private static final Pattern NAME =
-            Pattern.compile(NUMBER + "-" + NUMBER + "-" + NUMBER + "-(" + Times.PATTERN + ")");
+    private static final Pattern NAME = Pattern.compile(
+            NUMBER + "-" + NUMBER + "-" + NUMBER + "-(" + Times.PATTERN + ")(?:-(?<level>[1-9]\\d{0,8}))?");
 
     /** Returns the folder of a timeline's groups. */
     public static String folder(BackupName timeline) {
@@ -56,9 +57,10 @@ public record PieceName(
         long last = Long.parseLong(parts.group(2));
         try {
             Instant until = Times.parseInName(parts.group(4));
+            int level = parts.group("level") == null ? 0 : Integer.parseInt(parts.group("level"));
             return first < 1 || last < first
                     ? null
-                    : new PieceName(timeline, group, first, last, Long.parseLong(parts.group(3)), until);
+                    : new PieceName(timeline, group, first, last, Long.parseLong(parts.group(3)), until, level);
         } catch (DateTimeException e) {
             return null;
         }
@@ -67,6 +69,6 @@ public record PieceName(
     /** Returns the name of the piece's object. */
     public String object() {
         return folder(timeline, group) + "/" + firstIndex + "-" + lastIndex + "-" + lastRevision + "-"
-                + Times.inName(until);
+                + Times.inName(until) + (level == 0 ? "" : "-" + level);
     }
 }

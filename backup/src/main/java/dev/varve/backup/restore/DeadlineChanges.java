@@ -5,12 +5,15 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.DeadlineRow;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
@@ -62,14 +65,18 @@ final class DeadlineChanges {
                 }
                 long left = policy.leftMicros(deadline, momentMicros, nowMicros);
                 if (left <= 0) {
-                    add(FrameKind.DELETE, Frames.USER, key, NOTHING, 0);
+                    add(FrameKind.DELETE, Frames.USER, key);
+                    if (entry.attributes()) {
+                        deleteRows(state, key, rows.revision());
+                    }
                     deletedKeys += deadline > momentMicros ? 1 : 0; // The others had already ended at the moment.
                 } else {
                     expiringKeys++;
                     if (policy == DeadlinePolicy.EXTEND) {
                         StateMachine.Found found = requireNonNull(state.get(Frames.USER, key, rows.revision(), false));
-                        add(FrameKind.PUT, Frames.USER, key, found.value(), storeMicros + left);
-                        add(FrameKind.PUT, Frames.SYSTEM, DeadlineRow.of(storeMicros + left, key), NOTHING, 0);
+                        long extended = storeMicros + left;
+                        frames.put(frames.frames() == 0, Frames.USER, key, found.value(), extended, found.attributes());
+                        add(FrameKind.PUT, Frames.SYSTEM, DeadlineRow.of(extended, key));
                     }
                 }
                 writeIfLarger(WRITE_BYTES);
@@ -78,8 +85,20 @@ final class DeadlineChanges {
         }
     }
 
-    private void add(byte kind, int keyspace, byte[] key, byte[] value, long deadlineMicros) {
-        frames.add(kind, frames.frames() == 0, keyspace, key, value, deadlineMicros);
+    private void add(byte kind, int keyspace, byte[] key) {
+        frames.add(kind, frames.frames() == 0, keyspace, key, NOTHING);
+    }
+
+    /** Most collections have no rows outside of their head, and need no range tombstone. */
+    private void deleteRows(StateMachine state, byte[] key, long revision) throws IOException {
+        byte[] from = RowKeys.prefix(key);
+        byte[] to = requireNonNull(KeyRange.prefix(from).end());
+        try (RangeReader rows =
+                state.index(IndexKey.of(Frames.ROWS, from), IndexKey.of(Frames.ROWS, to), true, revision)) {
+            if (rows.startingSmall().next() != null) {
+                frames.add(FrameKind.RANGE_DELETE, false, Frames.ROWS, from, to);
+            }
+        }
     }
 
     private void writeIfLarger(int bytes) throws IOException {

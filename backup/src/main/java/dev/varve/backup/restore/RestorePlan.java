@@ -14,6 +14,7 @@ import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -276,9 +277,11 @@ record RestorePlan(
      * Lists the pieces between the backup and the moment.
      *
      * @throws DamagedObjectException if one is missing, or known to be damaged
+     * @throws BackupException if one needs a newer version
      */
     Pieces pieces() throws IOException {
         long index = backup.checkpoint().index();
+        long revision = backup.revision();
         long sizeBytes = 0;
         PieceStream pieces = catalog.pieces(period, index);
         boolean complete = lastTime == null && backup.revision() >= lastRevision;
@@ -293,7 +296,13 @@ record RestorePlan(
                     throw damage;
                 }
             }
+            if (name.level() > ClusterLevel.HIGHEST) {
+                throw new BackupException("The archived log needs a newer Varve: its cluster has level " + name.level()
+                        + ", this program reads up to level " + ClusterLevel.HIGHEST + ". The latest moment that it can"
+                        + " restore is --to " + BackupName.revisionText(period.incarnation(), revision) + ".");
+            }
             index = name.lastIndex();
+            revision = name.lastRevision();
             sizeBytes += piece.sizeBytes();
             complete = lastTime == null
                     ? name.lastRevision() >= lastRevision

@@ -259,7 +259,7 @@ final class LogArchiver {
         Instant until = complete ? wall : Times.earlier(Times.later(logged, at.until()), wall);
         long first = at.last().index() + 1;
         long group = at.groupPieces() == 0 || at.groupPieces() >= PieceName.GROUP_PIECES ? first : at.group();
-        PieceName name = new PieceName(at.timeline(), group, first, index, revision, until);
+        PieceName name = new PieceName(at.timeline(), group, first, index, revision, until, Piece.level(entries));
         return new Piece(name, at.last(), at.until(), offsetMicros, entries);
     }
 

@@ -11,8 +11,11 @@ import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.format.Marker;
+import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.restore.ArchivedStore.Restored;
 import dev.varve.backup.source.StoreSource;
 import dev.varve.backup.tasks.BackupCreation;
@@ -23,6 +26,7 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
@@ -375,6 +379,37 @@ class RestoreTest {
         }
         source.repository().write(object, out -> out.write(bytes(json)));
         refused(Moment.LATEST, "needs a newer Varve", "level 99");
+    }
+
+    @Test
+    void aLevelThatRisesOnlyInTheLogIsRefusedBeforeAnyDownload() throws IOException {
+        writeSixKeys();
+        long before = source.store.revision();
+        source.write(ClusterLevel.row(ClusterLevel.HIGHEST));
+        source.archive();
+        OpenRepository repository = source.repository();
+        Catalog catalog = Catalog.read(repository);
+        Piece raising =
+                repository.piece(catalog.periods().getLast().groups().getLast().last());
+        PieceName name = raising.name();
+        assertThat(name.level()).isEqualTo(ClusterLevel.HIGHEST);
+
+        PieceName newer = new PieceName(
+                name.timeline(),
+                name.group(),
+                name.firstIndex(),
+                name.lastIndex(),
+                name.lastRevision(),
+                name.until(),
+                99);
+        repository.write(newer.object(), raising::writeTo);
+        source.objects.delete(name.object());
+        refused(
+                Moment.LATEST,
+                "needs a newer Varve",
+                "level 99",
+                BackupName.revisionText(source.store.incarnation(), before));
+        assertThat(keys(source.revision(before))).isEqualTo("0abcdef");
     }
 
     @Test

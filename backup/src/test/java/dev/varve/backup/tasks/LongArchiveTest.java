@@ -76,7 +76,7 @@ class LongArchiveTest {
         private PieceName name(long index) {
             long group = (index - 1) / GROUP * GROUP + 1;
             return new PieceName(
-                    backup.name(), group, index, index, index, backup.time().plusSeconds(10 * index));
+                    backup.name(), group, index, index, index, backup.time().plusSeconds(10 * index), 0);
         }
 
         @Override

@@ -14,6 +14,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.RangeTombstones;
@@ -32,6 +33,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -214,7 +216,7 @@ public final class InspectCommand implements Callable<Integer> {
                     key(IndexKey.of(frame.keyspace(), frame.key())),
                     frame.originalLength(),
                     frame.codec() == Frames.NO_CODEC ? "" : ", compressed to " + frame.valueLength(),
-                    deadline(frame.deadlineMicros())));
+                    marks(frame.hasAttributes(), frame.deadlineMicros())));
         }
     }
 
@@ -225,12 +227,13 @@ public final class InspectCommand implements Callable<Integer> {
                 case FrameKind.DELETE -> frame.deadlineMicros() == 0 ? "delete" : "expire";
                 case FrameKind.RANGE_DELETE -> "delete range";
                 case FrameKind.REQUEST -> "request";
+                case FrameKind.MESSAGE -> "message";
                 default -> "kind " + Byte.toUnsignedInt(frame.kind());
             };
             String what = frame.kind() == FrameKind.RANGE_DELETE
                     ? range(IndexKey.of(frame.keyspace(), frame.key()), end(frame))
                     : key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
-                            + deadline(frame.deadlineMicros());
+                            + marks(frame.hasAttributes(), frame.deadlineMicros());
             console.println(
                     String.format(Locale.ROOT, "            %s %-6s %s", frame.first() ? "+" : " ", kind, what));
         }
@@ -281,7 +284,7 @@ public final class InspectCommand implements Callable<Integer> {
                         case EntryKind.INLINE -> entry.valueLength() + " bytes, inline";
                         default -> "deleted";
                     },
-                    deadline(entry.deadlineMicros())));
+                    marks(entry.attributes(), entry.deadlineMicros())));
             return ++shown[0] < limit;
         });
     }
@@ -304,12 +307,28 @@ public final class InspectCommand implements Callable<Integer> {
             return "nothing";
         }
         int keyspace = IndexKey.keyspace(indexKey);
-        String key = Keys.show(IndexKey.key(indexKey, indexKey.length));
-        return keyspace == 0 ? key : "keyspace " + keyspace + " " + key;
+        byte[] key = IndexKey.key(indexKey, indexKey.length);
+        return switch (keyspace) {
+            case Frames.USER -> Keys.show(key);
+            case Frames.ROWS -> row(key);
+            case Frames.CHANNELS -> "channel " + Keys.show(key);
+            case Frames.SHARDED_CHANNELS -> "sharded channel " + Keys.show(key);
+            default -> "keyspace " + keyspace + " " + Keys.show(key);
+        };
     }
 
-    private static String deadline(long micros) {
-        return micros == 0 ? "" : ", deadline " + time(micros);
+    /** Shows the key of a row. The bound of a range need not name a collection. */
+    private static String row(byte[] rowKey) {
+        int prefix = RowKeys.prefixLength(rowKey);
+        return prefix < 0
+                ? "rows at " + Keys.show(rowKey)
+                : "row of " + Keys.show(RowKeys.key(rowKey)) + " "
+                        + HexFormat.of().formatHex(rowKey, prefix, rowKey.length);
+    }
+
+    private static String marks(boolean isHead, long deadlineMicros) {
+        return (isHead ? ", head of a collection" : "")
+                + (deadlineMicros == 0 ? "" : ", deadline " + time(deadlineMicros));
     }
 
     private static String time(long micros) {

@@ -45,6 +45,7 @@ final class TableScan {
      * @param codec how the value is compressed where it stands
      * @param storedLength its length there
      * @param deadlineMicros deadline of the key, or 0
+     * @param attributes true if the value is the head of a collection
      */
     record Entry(
             byte[] indexKey,
@@ -56,11 +57,30 @@ final class TableScan {
             int checksum,
             int codec,
             int storedLength,
-            long deadlineMicros) {
+            long deadlineMicros,
+            boolean attributes) {
 
         /** An entry whose value does not stand elsewhere. */
-        Entry(byte[] indexKey, byte kind, long revision, int valueLength, int checksum, long deadlineMicros) {
-            this(indexKey, kind, revision, 0, 0, valueLength, checksum, Frames.NO_CODEC, valueLength, deadlineMicros);
+        Entry(
+                byte[] indexKey,
+                byte kind,
+                long revision,
+                int valueLength,
+                int checksum,
+                long deadlineMicros,
+                boolean attributes) {
+            this(
+                    indexKey,
+                    kind,
+                    revision,
+                    0,
+                    0,
+                    valueLength,
+                    checksum,
+                    Frames.NO_CODEC,
+                    valueLength,
+                    deadlineMicros,
+                    attributes);
         }
     }
 
@@ -215,6 +235,7 @@ final class TableScan {
             }
             long revision = VarInt.get(payload);
             long deadline = (flags & Frames.EXPIRES) == 0 ? 0 : payload.getLong();
+            boolean attributes = (flags & Frames.ATTRIBUTES) != 0;
             return switch (kind) {
                 case EntryKind.POINTER -> {
                     int segment = VarInt.getInt(payload, segments.size() - 1);
@@ -233,13 +254,14 @@ final class TableScan {
                             checksum,
                             codec,
                             stored,
-                            deadline);
+                            deadline,
+                            attributes);
                 }
                 case EntryKind.INLINE -> {
                     int checksum = payload.getInt();
-                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline);
+                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline, attributes);
                 }
-                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0);
+                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0, false);
                 default -> throw cursor.damagedEntry("its kind " + kind + " is unknown");
             };
         } catch (IllegalArgumentException | BufferUnderflowException e) {

@@ -382,6 +382,7 @@ final class Verification implements AutoCloseable {
             if (!Arrays.equals(frame.key(), key)
                     || frame.keyspace() != IndexKey.keyspace(entry.indexKey())
                     || frame.codec() != entry.codec()
+                    || frame.hasAttributes() != entry.attributes()
                     || frame.deadlineMicros() != entry.deadlineMicros()
                     || logged(frame) != entry.checksum()) {
                 throw new CorruptionException(
@@ -398,13 +399,13 @@ final class Verification implements AutoCloseable {
             return frame.plainChecksum();
         }
         return new FrameEncoder(Frames.HEADER_BYTES + frame.keyLength() + frame.originalLength())
-                .add(
-                        frame.kind(),
+                .put(
                         frame.first(),
                         frame.keyspace(),
                         frame.key(),
                         frame.originalValue(),
-                        frame.deadlineMicros())
+                        frame.deadlineMicros(),
+                        frame.hasAttributes())
                 .payload()
                 .getInt(0);
     }

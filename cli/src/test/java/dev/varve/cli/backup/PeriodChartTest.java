@@ -34,7 +34,7 @@ class PeriodChartTest {
                         1,
                         1))
                 .toList();
-        PieceName last = new PieceName(backups.getFirst().name(), 2, 2, 9, 9, hour(end));
+        PieceName last = new PieceName(backups.getFirst().name(), 2, 2, 9, 9, hour(end), 0);
         return new Period(backups, List.of(new PieceGroup(2, last, 1, 1)));
     }
 

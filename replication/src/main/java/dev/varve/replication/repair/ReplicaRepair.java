@@ -317,6 +317,7 @@ public final class ReplicaRepair {
      * @param leastRevision the minimum revision that the other member must have
      * @return the entry with its deadline, or {@link Lookup#ABSENT}
      * @throws IOException if no other member could answer
+     * @throws StoreException if the key holds a collection
      */
     public Lookup read(byte[] key, long leastRevision) throws IOException {
         byte[] indexKey = IndexKey.of(Frames.USER, key);
@@ -326,6 +327,9 @@ public final class ReplicaRepair {
                 return Lookup.ABSENT;
             }
             RepairSource.Row row = rows.getFirst();
+            if (row.verified().attributes()) {
+                throw StoreException.wrongType("the key holds a collection, which has no single value");
+            }
             return new Lookup(Lookup.State.FOUND, new Entry(key, row.value(), row.revision()), row.deadlineMicros());
         }
     }

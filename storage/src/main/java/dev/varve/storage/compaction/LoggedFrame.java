@@ -3,8 +3,6 @@ package dev.varve.storage.compaction;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
-import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import java.io.IOException;
@@ -39,13 +37,9 @@ public final class LoggedFrame {
         byte[] key = IndexKey.key(indexKey, indexKey.length);
         byte[] value = entry.value() == null ? new byte[0] : entry.value();
         for (boolean first : new boolean[] {true, false}) {
-            FrameEncoder frames = new FrameEncoder(key.length + 64);
-            if (keyspace == Frames.USER) {
-                frames.put(first, key, value, entry.deadlineMicros(), entry.attributes());
-            } else {
-                frames.add(FrameKind.PUT, first, keyspace, key, value, entry.deadlineMicros());
-            }
-            FrameCursor frame = FrameCursor.trusted(frames.payload());
+            FrameCursor frame = FrameCursor.trusted(new FrameEncoder(key.length + 64)
+                    .put(first, keyspace, key, value, entry.deadlineMicros(), entry.attributes())
+                    .payload());
             if (frame.next() && frame.plainChecksum() == entry.checksum()) {
                 return frame;
             }

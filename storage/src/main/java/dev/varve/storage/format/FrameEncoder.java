@@ -55,13 +55,11 @@ public final class FrameEncoder {
         return add(kind, first ? Frames.FIRST : 0, keyspace, key, value, deadlineMicros);
     }
 
-    /**
-     * Adds a put of a user's key whose value may start with attributes: see {@link #add(byte, boolean, int, byte[],
-     * byte[], long)}.
-     */
-    public FrameEncoder put(boolean first, byte[] key, byte[] value, long deadlineMicros, boolean attributes) {
+    /** Adds a put whose value may start with attributes: see {@link #add(byte, boolean, int, byte[], byte[], long)}. */
+    public FrameEncoder put(
+            boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, boolean attributes) {
         int marks = (first ? Frames.FIRST : 0) | (attributes ? Frames.ATTRIBUTES : 0);
-        return add(FrameKind.PUT, marks, Frames.USER, key, value, deadlineMicros);
+        return add(FrameKind.PUT, marks, keyspace, key, value, deadlineMicros);
     }
 
     private FrameEncoder add(byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros) {

@@ -1,5 +1,6 @@
 package dev.varve.storage.index;
 
+import dev.varve.storage.format.Frames;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -77,6 +78,11 @@ public final class IndexKey {
         return indexKey[0] >= 0
                 ? indexKey[0]
                 : (Byte.toUnsignedInt(indexKey[1]) << 8) | Byte.toUnsignedInt(indexKey[2]);
+    }
+
+    /** True if the first {@code length} bytes are the index key of a row of a collection. */
+    public static boolean isRow(byte[] indexKey, int length) {
+        return length > 0 && indexKey[0] == Frames.ROWS;
     }
 
     /** The key without its keyspace, from the first {@code length} bytes. */

@@ -123,7 +123,12 @@ public final class Memtable {
     private long used;
     private long seed = 0x9E3779B97F4A7C15L;
     private int count;
+    private int rowCount;
     private volatile int entries;
+
+    /** Counted after {@link #entries}, unless nobody reads the memtable yet. */
+    private volatile int rows;
+
     private volatile long usedBytes;
     private volatile RangeTombstones rangeTombstones = RangeTombstones.NONE;
     private long rangeKeyBytes;
@@ -270,6 +275,9 @@ public final class Memtable {
         } else {
             unlinked = unlinkedCount < unlinked.length ? unlinked : Arrays.copyOf(unlinked, 2 * unlinkedCount);
             unlinked[unlinkedCount++] = link;
+        }
+        if (IndexKey.isRow(indexKey, keyLength)) {
+            rows = ++rowCount;
         }
         return true;
     }
@@ -564,6 +572,12 @@ public final class Memtable {
     /** The number of entries. */
     public int entries() {
         return entries;
+    }
+
+    /** The number of entries that are no rows of collections. It may be too high while one is added. */
+    public int keyEntries() {
+        int rowsSeen = rows;
+        return entries - rowsSeen;
     }
 
     KeyDigests digests() {

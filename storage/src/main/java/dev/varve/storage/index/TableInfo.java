@@ -20,6 +20,7 @@ import java.util.Set;
  * @param segmentBytes number of bytes of frames that its entries point to, for each segment
  * @param oldPerMille approximate part of its keys and values, in bytes, that was kept only for readers of older
  *     revisions when the table was written: 0 to 1000. Only the manifest stores it
+ * @param rows number of entries that are rows of collections. Only the manifest stores it
  */
 public record TableInfo(
         long id,
@@ -32,9 +33,10 @@ public record TableInfo(
         long minRevision,
         long maxRevision,
         SegmentBytes segmentBytes,
-        int oldPerMille) {
+        int oldPerMille,
+        long rows) {
 
-    /** Creates the metadata of a table without range tombstones. */
+    /** Creates the metadata of a table without range tombstones and rows. */
     public TableInfo(
             long id,
             long sizeBytes,
@@ -56,6 +58,7 @@ public record TableInfo(
                 minRevision,
                 maxRevision,
                 SegmentBytes.copyOf(segmentBytes),
+                0,
                 0);
     }
 
@@ -72,7 +75,8 @@ public record TableInfo(
                 minRevision,
                 maxRevision,
                 segmentBytes,
-                perMille);
+                perMille,
+                rows);
     }
 
     /** Number of bytes of frames that its entries point to in the given segments. */

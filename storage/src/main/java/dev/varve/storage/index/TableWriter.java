@@ -83,6 +83,7 @@ public final class TableWriter {
     private byte[] largest = new byte[0];
     private long entries;
     private long tombstones;
+    private long rows;
     private long minRevision = Long.MAX_VALUE;
     private long maxRevision;
     private long lastRevision;
@@ -166,6 +167,7 @@ public final class TableWriter {
             hashes[keys++] = BloomFilter.hash(key, keyLength);
         }
         entries++;
+        rows += IndexKey.isRow(key, keyLength) ? 1 : 0;
         lastRevision = entry.revision();
         flags |= entry.flags();
         tombstones += entry.isTombstone() ? 1 : 0;
@@ -352,7 +354,8 @@ public final class TableWriter {
                 minRevision,
                 maxRevision,
                 SegmentBytes.copyOf(segmentBytes),
-                0);
+                0,
+                rows);
     }
 
     private BlockHandle writeProperties() throws IOException {

@@ -14,7 +14,7 @@ import java.util.List;
  * @param memtableBytes bytes in use in memtables
  * @param tables number of tables
  * @param tableBytes size of the tables
- * @param entries number of entries in memtables and tables
+ * @param entries number of entries in memtables and tables, without the rows of collections
  * @param flushes number of flushes since the store was opened
  * @param damagedTables number of tables that are excluded from merges because of damage
  * @param flushDelayNanos how long writers were delayed because flushing was behind
@@ -52,16 +52,16 @@ public record StateSizes(
 
     public static StateSizes of(Version version, Background background, WritePacer pacer, int snapshots) {
         long memory = version.active().usedBytes();
-        long entries = version.active().entries();
+        long entries = version.active().keyEntries();
         for (Version.Frozen frozen : version.frozen()) {
             memory += frozen.memtable().usedBytes();
-            entries += frozen.memtable().entries();
+            entries += frozen.memtable().keyEntries();
         }
         long bytes = 0;
         List<TableReader> tables = version.tables().all();
         for (TableReader table : tables) {
             bytes += table.info().sizeBytes();
-            entries += table.info().entries();
+            entries += table.info().entries() - table.info().rows();
         }
         return new StateSizes(
                 1 + version.frozen().size(),

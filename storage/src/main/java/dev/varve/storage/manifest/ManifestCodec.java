@@ -148,7 +148,7 @@ final class ManifestCodec {
     }
 
     private static ByteBuffer body(TableInfo t) {
-        ByteBuffer b = buffer(90
+        ByteBuffer b = buffer(98
                 + t.smallestKey().length
                 + t.largestKey().length
                 + 16 * t.segmentBytes().size());
@@ -167,7 +167,11 @@ final class ManifestCodec {
         if (t.rangeTombstones() > 0) {
             b.putLong(t.rangeTombstones());
         }
-        return b.putShort((short) t.oldPerMille()).flip();
+        b.putShort((short) t.oldPerMille());
+        if (t.rows() > 0) {
+            b.putLong(t.rows());
+        }
+        return b.flip();
     }
 
     private static ByteBuffer body(ReplayStart c) {
@@ -288,6 +292,7 @@ final class ManifestCodec {
         b.position(b.position() + Long.BYTES * segments.length);
         long ranges = withRanges ? b.getLong() : 0;
         int old = b.hasRemaining() ? b.getShort() : 0; // Early versions did not write this field.
+        long rows = b.remaining() >= Long.BYTES ? b.getLong() : 0;
         return new TableInfo(
                 id,
                 size,
@@ -299,6 +304,7 @@ final class ManifestCodec {
                 minRevision,
                 maxRevision,
                 SegmentBytes.of(segments),
-                Math.clamp(old, 0, 1000));
+                Math.clamp(old, 0, 1000),
+                Math.clamp(rows, 0, Math.max(0, entries)));
     }
 }

@@ -1,6 +1,5 @@
 package dev.varve.storage.versions;
 
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -375,7 +374,7 @@ public final class RangeReader implements Closeable {
      */
     private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
-            if (unflushed != null && IndexKey.keyspace(key) == Frames.ROWS && ++deletedRows == DELETED_ROWS_MAX) {
+            if (unflushed != null && IndexKey.isRow(key, length) && ++deletedRows == DELETED_ROWS_MAX) {
                 unflushed.markSlow();
             }
             return 0;

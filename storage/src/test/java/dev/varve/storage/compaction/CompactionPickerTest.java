@@ -240,7 +240,7 @@ class CompactionPickerTest {
 
     private TableInfo removing(int entries, int tombstones, int ranges) {
         return new TableInfo(
-                ++lastId, TABLE, entries, tombstones, ranges, bytes("c"), bytes("m"), 1, 1, SegmentBytes.NONE, 0);
+                ++lastId, TABLE, entries, tombstones, ranges, bytes("c"), bytes("m"), 1, 1, SegmentBytes.NONE, 0, 0);
     }
 
     @Test

@@ -32,7 +32,7 @@ final class Edits {
     }
 
     static TableInfo tableWithRanges(long id) {
-        return new TableInfo(id, 2, 0, 0, 4, new byte[] {0, 7}, new byte[] {1}, 5, 6, SegmentBytes.NONE, 1);
+        return new TableInfo(id, 2, 0, 0, 4, new byte[] {0, 7}, new byte[] {1}, 5, 6, SegmentBytes.NONE, 1, 0);
     }
 
     static ReplayStart checkpoint(long index) {
