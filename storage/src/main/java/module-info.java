@@ -27,6 +27,7 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.cli,
             dev.varve.commands,
+            dev.varve.redis,
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,

@@ -27,6 +27,10 @@ public final class RedisCommands {
         add(KeySearch.family());
         add(ObjectCommands.family());
         add(StringCommands.family());
+        add(StreamCommands.family());
+        add(BitCommands.family());
+        add(HyperLogLogCommands.family());
+        add(CommonSubsequence.family());
     }
 
     private RedisCommands() {}

@@ -59,6 +59,9 @@ class RedisComparisonTest {
 
     private static Map<String, Function<RandomFamily.Round, RandomFamily>> families() {
         Map<String, Function<RandomFamily.Round, RandomFamily>> families = new LinkedHashMap<>();
+        families.put("streams", RandomStreams::new);
+        families.put("bits", RandomBits::new);
+        families.put("hyperloglogs", RandomHyperLogLogs::new);
         return families;
     }
 

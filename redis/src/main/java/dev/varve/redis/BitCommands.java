@@ -1,0 +1,208 @@
+package dev.varve.redis;
+
+import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
+import static dev.varve.redis.RedisCommand.Flag.FAST;
+
+import dev.varve.commands.operations.Numbers;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.Arrays;
+import java.util.function.IntBinaryOperator;
+
+/** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
+final class BitCommands {
+
+    /** The bits of the longest string that Redis allows. */
+    private static final long OFFSET_LIMIT = 1L << 32;
+
+    /** A range of bits, with both ends. It is empty if {@code first > last}. */
+    private record Range(long first, long last) {
+
+        /** Clips indexes to a string. Negative ones count from its end. */
+        static Range of(long start, long end, int lengthBytes, boolean inBits) {
+            long length = inBits ? 8L * lengthBytes : lengthBytes;
+            long first = Math.min(Math.max(0, start < 0 ? start + length : start), length);
+            long last = Math.min(Math.max(0, end < 0 ? end + length : end), length - 1);
+            return inBits ? new Range(first, last) : new Range(8 * first, 8 * last + 7);
+        }
+
+        boolean isEmpty() {
+            return first > last;
+        }
+
+        int firstByte() {
+            return (int) (first >> 3);
+        }
+
+        int lastByte() {
+            return (int) (last >> 3);
+        }
+
+        /** Returns the bits of a byte that belong to the range. */
+        int mask(int index) {
+            int mask = index == firstByte() ? 0xff >> (first & 7) : 0xff;
+            return index == lastByte() ? mask & (0xff << (7 - (last & 7))) : mask;
+        }
+    }
+
+    private BitCommands() {}
+
+    static Family family() {
+        return new Family("bitmap", ClusterLevel.REDIS)
+                .write("setbit", 4, Keys.FIRST, BitCommands::setbit, DENY_OOM)
+                .read("getbit", 3, Keys.FIRST, BitCommands::getbit, FAST)
+                .read("bitcount", -2, Keys.FIRST, BitCommands::bitcount)
+                .read("bitpos", -3, Keys.FIRST, BitCommands::bitpos)
+                .write("bitop", -4, Keys.range(2, -1, 1).changingFirst(), BitCommands::bitop, DENY_OOM)
+                .write("bitfield", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, false), DENY_OOM)
+                .read("bitfield_ro", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, true), FAST);
+    }
+
+    /**
+     * Returns the offset of a bit.
+     *
+     * @param width the bits of a field, if {@code #n} may stand for the n-th field; otherwise 0
+     */
+    static long offset(byte[] text, int width) {
+        boolean counted = width > 0 && text.length > 0 && text[0] == '#';
+        Long number = Numbers.parse(counted ? Arrays.copyOfRange(text, 1, text.length) : text);
+        int unit = counted ? width : 1;
+        if (number == null || number < 0 || number > (OFFSET_LIMIT - 1) / unit) {
+            throw new CommandException("ERR bit offset is not an integer or out of range");
+        }
+        return number * unit;
+    }
+
+    /** Returns a bit. Those beyond the end are 0. */
+    static int bit(byte[] bytes, long offset) {
+        return offset >> 3 < bytes.length ? (bytes[(int) (offset >> 3)] >> (7 - (offset & 7))) & 1 : 0;
+    }
+
+    static void setBit(byte[] bytes, long offset, long bit) {
+        if (bit(bytes, offset) != bit) {
+            bytes[(int) (offset >> 3)] ^= (byte) (0x80 >> (offset & 7));
+        }
+    }
+
+    private static void setbit(Call call, ReplyWriter out) {
+        long offset = offset(call.bytes(2), 0);
+        Long bit = Numbers.parse(call.bytes(3));
+        if (bit == null || (bit != 0 && bit != 1)) {
+            throw new CommandException("ERR bit is not an integer or out of range");
+        }
+        StringValue value = StringValue.read(call, 1);
+        int before = bit(value.bytes(), offset);
+        if (before != bit || offset >> 3 >= value.bytes().length) {
+            byte[] changed = value.copy(call, (offset >> 3) + 1);
+            setBit(changed, offset, bit);
+            value.replace(call, changed);
+        }
+        out.integer(before);
+    }
+
+    private static void getbit(Call call, ReplyWriter out) {
+        long offset = offset(call.bytes(2), 0);
+        out.integer(bit(StringValue.read(call, 1).bytes(), offset));
+    }
+
+    private static boolean isInBits(Call call, int index) {
+        if (index < call.size() && !call.is(index, "BIT") && !call.is(index, "BYTE")) {
+            throw CommandException.syntax();
+        }
+        return index < call.size() && call.is(index, "BIT");
+    }
+
+    private static void bitcount(Call call, ReplyWriter out) {
+        StringValue value = StringValue.read(call, 1);
+        if (!value.exists()) {
+            out.integer(0);
+            return;
+        }
+        if (call.size() == 3 || call.size() > 5) {
+            throw CommandException.syntax();
+        }
+        long start = call.size() > 2 ? call.number(2) : 0;
+        long end = call.size() > 2 ? call.number(3) : -1;
+        long count = 0;
+        if (start >= 0 || end >= start) {
+            byte[] bytes = value.bytes();
+            Range range = Range.of(start, end, bytes.length, isInBits(call, 4));
+            if (!range.isEmpty()) {
+                call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
+                for (int i = range.firstByte(); i <= range.lastByte(); i++) {
+                    count += Integer.bitCount(bytes[i] & range.mask(i));
+                }
+            }
+        }
+        out.integer(count);
+    }
+
+    private static void bitpos(Call call, ReplyWriter out) {
+        long bit = call.number(2);
+        if (bit != 0 && bit != 1) {
+            throw new CommandException("ERR The bit argument must be 1 or 0.");
+        }
+        StringValue value = StringValue.read(call, 1);
+        if (!value.exists()) {
+            out.integer(bit == 1 ? -1 : 0);
+            return;
+        }
+        if (call.size() > 6) {
+            throw CommandException.syntax();
+        }
+        long start = call.size() > 3 ? call.number(3) : 0;
+        boolean inBits = isInBits(call, 5);
+        boolean hasEnd = call.size() > 4;
+        byte[] bytes = value.bytes();
+        Range range = Range.of(start, hasEnd ? call.number(4) : -1, bytes.length, inBits);
+        if (range.isEmpty()) {
+            out.integer(-1);
+            return;
+        }
+        call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
+        for (int i = range.firstByte(); i <= range.lastByte(); i++) {
+            int matching = (bit == 1 ? bytes[i] : ~bytes[i]) & range.mask(i);
+            if (matching != 0) {
+                out.integer(8L * i + Integer.numberOfLeadingZeros(matching << 24));
+                return;
+            }
+        }
+        out.integer(bit == 0 && !hasEnd ? range.last() + 1 : -1); // Zeros follow the end of a string.
+    }
+
+    private static void bitop(Call call, ReplyWriter out) {
+        IntBinaryOperator operator;
+        if (call.is(1, "AND")) {
+            operator = (a, b) -> a & b;
+        } else if (call.is(1, "OR")) {
+            operator = (a, b) -> a | b;
+        } else if (call.is(1, "XOR")) {
+            operator = (a, b) -> a ^ b;
+        } else if (!call.is(1, "NOT")) {
+            throw CommandException.syntax();
+        } else if (call.size() != 4) {
+            throw new CommandException("ERR BITOP NOT must be called with a single source key.");
+        } else {
+            operator = (_, b) -> ~b;
+        }
+        byte[] target = call.key(2);
+        byte[] result = new byte[0];
+        for (int index = 3; index < call.size(); index++) {
+            byte[] source = StringValue.read(call, index).bytes();
+            if (index == 3 || source.length > result.length) {
+                result = call.view().copy(index == 3 ? source : result, source.length);
+            }
+            call.view().spend(1 + result.length / StringValue.STEP_BYTES);
+            if (index > 3 || call.is(1, "NOT")) {
+                for (int i = 0; i < result.length; i++) {
+                    result[i] = (byte) operator.applyAsInt(result[i], i < source.length ? source[i] : 0);
+                }
+            }
+        }
+        if (result.length > 0) {
+            call.view().put(target, result, 0);
+        } else if (call.view().find(target) != null) {
+            call.view().delete(target);
+        }
+        out.integer(result.length);
+    }
+}

@@ -1,0 +1,49 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.KeyView;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * What a command gathers in a scan: because its reply begins with their number, or because a scan must not change its
+ * rows. The elements count against the memory of the command until they are drained.
+ */
+final class Gathered<T> {
+
+    /** An estimate of the objects around the bytes of an element. */
+    private static final int OVERHEAD_BYTES = 128;
+
+    private final KeyView view;
+    private final List<T> elements = new ArrayList<>();
+    private long heldBytes;
+
+    Gathered(KeyView view) {
+        this.view = view;
+    }
+
+    void add(T element, long sizeBytes) {
+        view.spend(1);
+        view.hold(sizeBytes + OVERHEAD_BYTES);
+        heldBytes += sizeBytes + OVERHEAD_BYTES;
+        elements.add(element);
+    }
+
+    int size() {
+        return elements.size();
+    }
+
+    /** Passes on all elements, and frees them. */
+    void drain(Consumer<T> action) {
+        elements.forEach(action);
+        elements.clear();
+        view.hold(-heldBytes);
+        heldBytes = 0;
+    }
+
+    /** Writes an array with one reply for each element, and frees them. */
+    void reply(ReplyWriter out, Consumer<T> writer) {
+        out.array(elements.size());
+        drain(writer);
+    }
+}

@@ -1,0 +1,63 @@
+package dev.varve.redis;
+
+import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
+import static dev.varve.redis.RedisCommand.Flag.FAST;
+
+import dev.varve.storage.format.ClusterLevel;
+
+/** The commands that estimate the number of distinct elements, with a {@link HyperLogLog} in a string. */
+final class HyperLogLogCommands {
+
+    /** The work of one pass over the registers. */
+    private static final int PASS_STEPS = HyperLogLog.REGISTERS / StringValue.STEP_BYTES;
+
+    private HyperLogLogCommands() {}
+
+    static Family family() {
+        return new Family("hyperloglog", ClusterLevel.REDIS)
+                .write("pfadd", -2, Keys.FIRST, HyperLogLogCommands::pfadd, DENY_OOM, FAST)
+                .read("pfcount", -2, Keys.ALL, HyperLogLogCommands::pfcount)
+                .write("pfmerge", -2, Keys.ALL.changingFirst(), HyperLogLogCommands::pfmerge, DENY_OOM);
+    }
+
+    /** Returns the union of the first key, which the caller has read, and the further keys up to an index. */
+    private static HyperLogLog union(Call call, StringValue first, int end) {
+        HyperLogLog union = new HyperLogLog();
+        call.view().spend(PASS_STEPS);
+        for (int index = 1; index < end; index++) {
+            StringValue value = index == 1 ? first : StringValue.read(call, index);
+            if (value.exists()) {
+                call.view().spend(PASS_STEPS);
+                union.merge(value.bytes());
+            }
+        }
+        return union;
+    }
+
+    private static void pfadd(Call call, ReplyWriter out) {
+        StringValue value = StringValue.read(call, 1);
+        HyperLogLog sketch = union(call, value, 2);
+        boolean changed = !value.exists();
+        for (int i = 2; i < call.size(); i++) {
+            call.view().spend(1 + call.bytes(i).length / StringValue.STEP_BYTES);
+            changed |= sketch.add(call.bytes(i));
+        }
+        if (changed) {
+            value.replace(call, sketch.encode());
+        }
+        out.integer(changed ? 1 : 0);
+    }
+
+    /** Redis stores the count in the string. Varve does not, so that any node can answer. */
+    private static void pfcount(Call call, ReplyWriter out) {
+        StringValue first = StringValue.read(call, 1);
+        Long stored = call.size() == 2 && first.exists() ? HyperLogLog.storedCount(first.bytes()) : null;
+        out.integer(stored != null ? stored : union(call, first, call.size()).count());
+    }
+
+    private static void pfmerge(Call call, ReplyWriter out) {
+        StringValue target = StringValue.read(call, 1);
+        target.replace(call, union(call, target, call.size()).encode());
+        out.ok();
+    }
+}
