@@ -6,6 +6,7 @@ module dev.varve.commands {
     requires static transitive org.jspecify;
 
     exports dev.varve.commands;
+    exports dev.varve.commands.collections;
     exports dev.varve.commands.operations;
     exports dev.varve.commands.users;
 }

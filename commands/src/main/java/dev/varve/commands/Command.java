@@ -181,9 +181,16 @@ public record Command(
         return false;
     }
 
-    /** Returns the ranges that this command may delete. */
+    /** Returns the ranges that this command is known to delete. */
     public List<KeyRange> ranges() {
-        return deletesAll() ? List.of(KeyRange.all()) : ranges(changes);
+        List<KeyRange> ranges = ranges(changes);
+        for (Operation operation : operations) {
+            for (KeyRange range : operation.deletedRanges()) {
+                ranges = ranges.isEmpty() ? new ArrayList<>() : ranges;
+                ranges.add(range);
+            }
+        }
+        return ranges;
     }
 
     /** Returns the ranges that a batch deletes. */

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.storage.KeyRange;
@@ -74,6 +75,16 @@ public final class CommandRights {
         return user.may(needed, key)
                 ? null
                 : notAllowed(user, needed.name().toLowerCase(Locale.ROOT) + " \"" + shown(key) + "\"");
+    }
+
+    /** Returns why a user may not publish on a channel, or null. */
+    static @Nullable StoreException refusalToPublish(@Nullable User user, byte[] channel) {
+        if (user == null) {
+            return unauthenticated();
+        }
+        return ChannelRights.may(user, Right.Kind.WRITE, channel)
+                ? null
+                : notAllowed(user, "publish on the channel \"" + shown(channel) + "\"");
     }
 
     /** Returns why a user may not administer the cluster, or null; see {@link #refusal(User, Command)}. */

@@ -1,9 +1,8 @@
 package dev.varve.commands;
 
-import dev.varve.storage.KeyVersion;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,8 +89,8 @@ final class DeadlineSweep {
 
     private boolean isStale(byte[] row) {
         try {
-            KeyVersion version = Objects.requireNonNull(state.version(DeadlineRow.key(row), false));
-            return version.deadlineMicros() != DeadlineRow.deadlineMicros(row);
+            Stored key = state.keys().find(DeadlineRow.key(row), false);
+            return key == null || key.deadlineMicros() != DeadlineRow.deadlineMicros(row);
         } catch (StoreException e) {
             return false; // Damage is reported elsewhere, and must not stop the sweep.
         }

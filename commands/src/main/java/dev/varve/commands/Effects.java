@@ -1,15 +1,18 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.WriteBatch;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What a command writes, encoded for the log of one epoch.
  *
  * @param changes the changes of keys, as later commands must see them
+ * @param rows the changed rows of the collections whose heads are among the changes
  * @param note the row that remembers the request, or null if the command has no name
  * @param results the results of the operations
  * @param refusal the failed condition, if the write only remembers that; else null
@@ -18,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 record Effects(
         WriteBatch changes,
+        Map<HeldKey, RowChanges> rows,
         @Nullable RequestRecord note,
         Proposer proposer,
         PreparedWrite write,
@@ -33,7 +37,7 @@ record Effects(
             Proposer proposer,
             PreparedWrite write,
             Outcome.@Nullable ConditionFailed refusal) {
-        this(changes, note, proposer, write, List.of(), refusal, Long.MAX_VALUE, 0);
+        this(changes, Map.of(), note, proposer, write, List.of(), refusal, Long.MAX_VALUE, 0);
     }
 
     /** Returns the outcome of the command, whose write has this revision. */
@@ -43,6 +47,6 @@ record Effects(
 
     /** Returns these effects without their encoded copy, which a write that was refused would still hold. */
     Effects ended() {
-        return new Effects(changes, note, proposer, () -> {}, results, refusal, earliestMicros, expired);
+        return new Effects(changes, rows, note, proposer, () -> {}, results, refusal, earliestMicros, expired);
     }
 }

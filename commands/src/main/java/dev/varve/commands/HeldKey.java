@@ -25,6 +25,13 @@ class HeldKey implements Comparable<HeldKey> {
      */
     Mutation.@Nullable OfValue last;
 
+    /** Whether {@link #last} sets the head of a collection. */
+    boolean isHead;
+
+    /** The rows that pending writes have changed, or null if there are none. Only the overlay's own keys have them. */
+    @Nullable
+    PendingRows rows;
+
     /** The commands queued on this key, in order of arrival. Only the first may proceed. Invariant: never empty. */
     @Nullable
     ArrayDeque<PendingCommand> queue;

@@ -201,7 +201,7 @@ public final class KeyExpiry implements AutoCloseable {
     /** Reads the key of a row, so that the sequencer finds it in memory. */
     private void warmUp(byte[] row) {
         try {
-            state.version(DeadlineRow.key(row), false);
+            state.keys().key(DeadlineRow.key(row), -1, false);
         } catch (StoreException e) {
             // The key stays, and the others expire.
         }

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
@@ -64,6 +65,11 @@ public final class LocalSequencer implements AutoCloseable {
 
     /** @param maxLevel the level that a new store gets with its first write, and that deadlines may give a store */
     public LocalSequencer(Store store, Executor coldReads, int maxLevel) {
+        this(store, coldReads, maxLevel, Thresholds.DEFAULTS);
+    }
+
+    /** @param thresholds lets tests reach both forms of collections with few rows */
+    public LocalSequencer(Store store, Executor coldReads, int maxLevel, Thresholds thresholds) {
         this.store = store;
         this.maxLevel = maxLevel;
         this.overdue = OverdueKeys.ofSingle(store, maxLevel);
@@ -72,12 +78,16 @@ public final class LocalSequencer implements AutoCloseable {
         this.levelDue = new AtomicInteger(isNew ? maxLevel : 0);
         this.users = new Users(store.state(), log.clock()::micros, coldReads);
         this.sequencer = new WriteSequencer(
-                new StoredState(store, users, overdue), this::prepare, coldReads, SequencerLimits.defaults());
+                new StoredState(store, users, overdue, thresholds),
+                this::prepare,
+                coldReads,
+                SequencerLimits.defaults());
         StoreOptions limits = store.options();
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
         raiseForDeadlines();
         time.start();
         sequencer.expiry().start();
+        sequencer.sweeper().start();
     }
 
     /** Submits a command; see {@link WriteSequencer#submit}. */
@@ -243,5 +253,6 @@ public final class LocalSequencer implements AutoCloseable {
         time.stop();
         time.join();
         sequencer.expiry().close();
+        sequencer.sweeper().close();
     }
 }

@@ -1,15 +1,15 @@
 package dev.varve.commands;
 
-import dev.varve.storage.Cursor;
-import dev.varve.storage.KeyRange;
-import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreReader;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Hides keys whose deadline has passed from readers, until {@link KeyExpiry} has deleted them. The log decides, not a
@@ -122,14 +122,20 @@ public final class OverdueKeys {
                                         .entry()
                                 != null;
             }
+
+            @Override
+            public @Nullable Boolean testResident(byte[] key, long deadlineMicros, long revision) {
+                boolean isLive = deadlineMicros > byClockMicros && !mayBeOverdue(deadlineMicros, consistency);
+                return isLive ? false : null;
+            }
         });
     }
 
     /** Returns the revision of a key, or 0 if it is absent or has expired. May read the disk. */
     public long revision(Store store, byte[] key, Consistency consistency) {
-        try (Snapshot now = snapshot(store, consistency);
-                Cursor cursor = now.keys(KeyRange.closed(key, key), Order.ASCENDING)) {
-            return cursor.next() ? cursor.revision() : 0;
+        try (Snapshot now = snapshot(store, consistency)) {
+            Stored found = StoredKeys.of(now).find(key, false);
+            return found == null ? 0 : found.revision();
         }
     }
 }

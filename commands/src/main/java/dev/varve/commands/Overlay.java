@@ -1,7 +1,10 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.RowChanges;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
+import dev.varve.storage.WriteBatch;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -10,14 +13,15 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Uncommitted changes on top of the applied state. For each key, the overlay holds the newest uncommitted write
- * (with its value and deadline, but not its revision) and the commands queued on the key. Guarded by the sequencer's
- * lock.
+ * (with its value and deadline, but not its revision), the {@link PendingRows} of a collection, and the commands
+ * queued on the key. Guarded by the sequencer's lock.
  *
  * <h2>Waiting</h2>
  *
@@ -69,6 +73,13 @@ final class Overlay {
         PendingCommand writer = held == null ? null : held.writer;
         key.writer = PendingCommand.later(writer, lastRemover(key));
         key.last = held != null && key.writer == writer ? held.last : null;
+        if (held != null && key.last != null) {
+            key.isHead = held.isHead;
+            if (held.rows != null && key instanceof PriorState.Key used) {
+                used.pendingRows = held.rows.use(takesOver);
+                used.awaitsTrim = held.rows.awaitsTrim();
+            }
+        }
         return true;
     }
 
@@ -114,7 +125,8 @@ final class Overlay {
 
     /** Adds the effects of a write that was just proposed. */
     void enter(PendingCommand write) {
-        List<Mutation> mutations = write.effects().changes().mutations();
+        WriteBatch batch = write.effects().changes();
+        List<Mutation> mutations = batch.mutations();
         boolean removes = !write.deleted.isEmpty();
         RequestRecord note = write.effects().note();
         HeldKey[] written = new HeldKey[mutations.size() - write.deleted.size() + (note == null ? 0 : 1)];
@@ -127,6 +139,8 @@ final class Overlay {
                     HeldKey held = hold(new HeldKey(change.key()));
                     held.writer = write;
                     held.last = change instanceof Mutation.OfValue put ? put : null;
+                    held.isHead = CollectionChanges.isHead(batch, change);
+                    held.rows = held.isHead ? held.rows : null;
                     written[n++] = held;
                     if (set != null) {
                         set.put(held.key, held);
@@ -139,6 +153,11 @@ final class Overlay {
                 }
             }
         }
+        write.effects().rows().forEach((key, rows) -> {
+            HeldKey held = Objects.requireNonNull(keys.get(key));
+            held.rows = held.rows == null ? new PendingRows() : held.rows;
+            held.rows.enter(rows);
+        });
         if (note != null) {
             HeldKey held = hold(HeldKey.of(note));
             held.writer = write;
@@ -166,7 +185,13 @@ final class Overlay {
             if (held.writer == write) {
                 held.writer = null;
                 held.last = null; // A value is in memory no longer than its command.
+                held.rows = null;
                 dropIfFree(held);
+            } else if (held.rows != null) {
+                RowChanges rows = write.effects().rows().get(held);
+                if (rows != null) {
+                    held.rows.forget(rows);
+                }
             }
         }
         if (!write.deleted.isEmpty()) {

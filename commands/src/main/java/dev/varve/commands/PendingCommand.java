@@ -56,8 +56,8 @@ final class PendingCommand implements WriteCallback {
     final Consumer<Outcome> callback;
     final long sizeBytes;
 
-    /** The ranges that this command may delete. */
-    final List<KeyRange> ranges;
+    /** The ranges that this command may delete. They grow only between its runs. */
+    List<KeyRange> ranges;
 
     /** The row that would remember this request as committed, or null if the command has no name. */
     final @Nullable RequestRecord note;
@@ -211,6 +211,12 @@ final class PendingCommand implements WriteCallback {
     void use(Collection<? extends HeldKey> keys) {
         used = used.isEmpty() ? new HashSet<>() : used;
         keys.forEach(key -> used.add(new HeldKey(key.key)));
+    }
+
+    /** Adds a range that a stopped run has tried to delete. The command must enter its queues again. */
+    void use(KeyRange range) {
+        ranges = new ArrayList<>(ranges);
+        ranges.add(range);
     }
 
     // ---- Effects ----

@@ -44,9 +44,7 @@ final class Prefetch {
         try {
             for (int i = 0; i < keys.size() && pending.waiting; i++) {
                 byte[] key = keys.get(i);
-                if (state.valueLength(key) <= VALUE_BYTES_MAX && withValue.contains(new HeldKey(key))) {
-                    state.lookup(key, false);
-                }
+                state.keys().key(key, withValue.contains(new HeldKey(key)) ? VALUE_BYTES_MAX : -1, false);
             }
         } catch (StoreException e) {
             // The run meets the same failure, and reports it.

@@ -1,9 +1,17 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.collections.RowSource;
+import dev.varve.commands.collections.StoredRows;
 import dev.varve.storage.Entry;
-import dev.varve.storage.KeyVersion;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
+import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
@@ -14,10 +22,7 @@ import org.jspecify.annotations.Nullable;
  * The state before a command, as one {@link Run} reads it: the {@link Overlay} first, then the applied state. It stops
  * the run when the command has to wait for something, and notes on what the run depends. Not thread-safe.
  */
-final class PriorState {
-
-    /** Stands for a deadline that cannot be read without waiting. */
-    static final long UNKNOWN = -1;
+final class PriorState implements ReadCosts {
 
     /** Copying or encoding so many bytes takes about as long as a read from memory, which is one step. */
     private static final int STEP_BYTES = 256;
@@ -32,6 +37,16 @@ final class PriorState {
         THREAD,
         /** Memory for its values. */
         MEMORY
+    }
+
+    /** What the first read of a key fetches, because it will be needed. */
+    enum Need {
+        /** Only what the index knows. */
+        VERSION,
+        /** Also the head, if the key holds a collection. */
+        HEAD,
+        /** Also the value of a string. */
+        VALUE
     }
 
     /** What a run needs from the sequencer. */
@@ -62,7 +77,18 @@ final class PriorState {
         /** Meaningless if the key has a pending write. */
         private long revision;
 
+        /** The rows that pending writes have changed, or null. */
+        @Nullable
+        RowChanges pendingRows;
+
+        /** Whether a pending write deletes a range of the rows. */
+        boolean awaitsTrim;
+
+        private int length;
+
+        /** The value of a string, if it is at hand. */
         private byte @Nullable [] value;
+
         private boolean counted;
         private boolean cold;
 
@@ -84,6 +110,13 @@ final class PriorState {
     private final Map<Key, Key> keys = new HashMap<>(4);
     private long stepsLeft;
     private boolean readDisk;
+    private long diskNanos;
+    private long diskSinceNanos;
+
+    /** The key whose head was read last, and that head. A run may look at many heads, and keeps only this one. */
+    private @Nullable Key headKey;
+
+    private @Nullable Head head;
 
     /** The time by which the run judges all deadlines; 0 until it meets one. */
     private long nowMicros;
@@ -101,6 +134,10 @@ final class PriorState {
 
     /** The earliest deadline that the run has taken as not passed. */
     long pendingMicros = Long.MAX_VALUE;
+
+    /** The range that the run has tried to delete although its command does not hold it, or null. */
+    @Nullable
+    KeyRange wantedRange;
 
     /** The size of the values that the run keeps. */
     long readBytes;
@@ -120,24 +157,34 @@ final class PriorState {
         return keys.keySet();
     }
 
-    /** Returns a key. If its value will be needed, one read fetches both. */
-    Key key(byte[] name, boolean withValue) {
+    /** Returns a key. */
+    Key key(byte[] name, Need need) {
         Key key = new Key(name);
         Key known = keys.putIfAbsent(key, key);
         if (known != null) {
             return known;
         }
+        try {
+            read(key, need);
+        } catch (StoreException e) {
+            keys.remove(key); // A script may catch the failure, and must not take the key as absent.
+            throw e;
+        }
+        return key;
+    }
+
+    private void read(Key key, Need need) {
         use(key);
         spend(1, 0);
         if (key.writer == null) {
-            readApplied(key, withValue);
+            readApplied(key, need);
         } else if (key.last != null) {
             key.exists = true;
             key.deadlineMicros = key.last.deadlineMicros();
-            key.value = key.last.value();
+            key.length = key.last.value().length;
+            key.value = key.isHead ? null : key.last.value();
         }
         key.exists = key.exists && !hasExpired(key);
-        return key;
     }
 
     private void use(HeldKey key) {
@@ -147,23 +194,79 @@ final class PriorState {
         basis = PendingCommand.later(basis, key.writer);
     }
 
-    private void readApplied(Key key, boolean withValue) {
-        Lookup found = withValue ? state.lookup(key.key, true) : Lookup.COLD;
-        Entry entry = found.entry();
-        if (entry != null) {
-            key.revision = entry.revision();
-            key.deadlineMicros = found.deadlineMicros();
-            key.value = entry.value();
-        } else if (found.state() == Lookup.State.COLD) {
-            KeyVersion version = withValue ? null : state.version(key.key, true);
-            if (version == null) {
-                needDisk(key);
-                version = Objects.requireNonNull(state.version(key.key, false));
-            }
-            key.revision = version.revision();
-            key.deadlineMicros = version.deadlineMicros();
+    private void readApplied(Key key, Need need) {
+        StoredKeys stored = state.keys();
+        Stored found = need == Need.VERSION
+                ? stored.find(key.key, true)
+                : stored.key(key.key, need == Need.VALUE ? Integer.MAX_VALUE : -1, true);
+        if (found != null && found.isCold()) {
+            needDisk(key);
+            beforeDisk();
+            found = stored.find(key.key, false);
+            afterDisk();
         }
-        key.exists = key.revision != 0;
+        if (found != null) {
+            key.exists = true;
+            key.revision = found.revision();
+            key.deadlineMicros = found.deadlineMicros();
+            key.length = found.length();
+            key.isHead = found.isHead();
+            key.value = found.isHead() ? null : found.value();
+            if (found.isHead() && found.value() != null) {
+                head = Head.decode(found.value());
+                headKey = key;
+            }
+        }
+    }
+
+    /** Returns the head of a key that holds a collection, also if that has expired. */
+    @SuppressWarnings("ReferenceEquality") // A run has one object for each key.
+    Head head(Key key) {
+        if (key != headKey || head == null) {
+            spend(1, 0);
+            head = Head.decode(key.last != null ? key.last.value() : readValue(key, false));
+            headKey = key;
+        }
+        return head;
+    }
+
+    /** Returns the rows of a key that holds a collection. */
+    RowSource rows(Key key) {
+        RowSource stored = new StoredRows(state.keys(), this);
+        if (!key.awaitsTrim) {
+            return key.pendingRows == null ? stored : key.pendingRows.over(stored, this);
+        }
+        return new RowSource() { // The overlay has no ranges of rows.
+            @Override
+            public @Nullable Stored row(byte[] rowKey, boolean withValue) {
+                throw stop(Wait.COMMIT);
+            }
+
+            @Override
+            public boolean scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+                throw stop(Wait.COMMIT);
+            }
+        };
+    }
+
+    /** Stops the run unless its command holds a range, and so may delete it. */
+    void requireRange(KeyRange range) {
+        if (!command.ranges.contains(range) && !command.ranges.contains(KeyRange.all())) {
+            wantedRange = range;
+            throw stop(Wait.TURN);
+        }
+    }
+
+    /** Returns whether a committed key that a scan has met has expired. The command need not own the key. */
+    boolean isGone(byte[] key, long deadlineMicros) {
+        if (deadlineMicros == 0 || deadlineMicros > nowMicros() || !state.hidesOverdue()) {
+            return false;
+        }
+        if (systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
+            return state.keys().find(key, false) == null; // Expiry may have deleted both since the scan began.
+        }
+        passedMicros = Math.max(passedMicros, deadlineMicros);
+        return true;
     }
 
     private boolean hasExpired(Key key) {
@@ -204,55 +307,73 @@ final class PriorState {
     }
 
     /**
-     * Returns the value of a key that exists, or null if it is longer than asked.
+     * Returns the value of a string that exists, or null if it is longer than asked.
      *
      * @param keeps whether the run keeps the value, which then counts against its limit and its memory
      */
     byte @Nullable [] value(Key key, int lengthMax, boolean keeps) {
-        byte[] value = key.value;
-        Entry resident =
-                value != null || key.cold ? null : state.lookup(key.key, true).entry();
-        if (resident != null) {
-            value = resident.value();
-        } else if (value == null) {
-            needDisk(key);
-            int length = state.valueLength(key.key);
-            if (length > lengthMax) {
-                return null;
-            }
-            count(key, length, keeps);
-            value = Objects.requireNonNull(state.lookup(key.key, false).entry()).value();
+        byte[] value = key.length > lengthMax ? null : key.value == null ? readValue(key, keeps) : key.value;
+        count(key, keeps && value != null);
+        if (key.counted) {
+            key.value = value == null ? key.value : value;
+        } else if (key.writer == null) {
+            key.value = null;
         }
-        boolean wanted = value.length <= lengthMax;
-        count(key, value.length, keeps && wanted);
-        key.value = key.counted || key.writer != null ? value : null;
-        return wanted ? value : null;
+        return value;
     }
 
-    private void count(Key key, int length, boolean keeps) {
+    /** @param keeps whether memory is needed before the value is read from disk */
+    private byte[] readValue(Key key, boolean keeps) {
+        Stored found = key.cold ? Stored.COLD : state.keys().key(key.key, Integer.MAX_VALUE, true);
+        if (found != null && found.isCold()) {
+            needDisk(key);
+            count(key, keeps);
+            beforeDisk();
+            found = state.keys().key(key.key, Integer.MAX_VALUE, false);
+            afterDisk();
+        }
+        return Objects.requireNonNull(Objects.requireNonNull(found).value());
+    }
+
+    /** Counts a value or a head that the run keeps, once. */
+    void count(Key key, boolean keeps) {
         if (keeps && !key.counted) {
             key.counted = true;
-            readBytes += length;
+            readBytes += key.length;
             state.limits().check("read", readBytes);
-            spend(0, length);
+            spend(0, key.length);
             hold(readBytes);
         }
     }
 
-    /** Returns the stored deadline of a key, 0 if there is none, or {@link #UNKNOWN}. Never stops the run. */
-    long storedDeadline(byte[] name) {
+    /**
+     * Returns a key as it is stored, with its head if that can be read; null if it is absent. Never stops the run, but
+     * returns {@link Stored#COLD} if it would have to.
+     */
+    @Nullable
+    Stored peek(byte[] name) {
         HeldKey key = new HeldKey(name);
         if (!host.use(command, key, slow)) {
-            return UNKNOWN;
+            return Stored.COLD;
         }
         if (key.writer != null) {
-            return key.last == null ? 0 : key.last.deadlineMicros();
+            Mutation.OfValue last = key.last;
+            return last == null
+                    ? null
+                    : new Stored(0, last.deadlineMicros(), key.isHead, last.value().length, last.value());
         }
         try {
-            KeyVersion version = state.version(name, !slow);
-            return version == null ? UNKNOWN : version.deadlineMicros();
+            return state.keys().key(name, -1, !slow);
         } catch (StoreException e) {
-            return UNKNOWN; // A damaged table must not keep other keys alive.
+            return peekIndex(name); // A damaged head must not keep its key alive. The sweeper finds its rows.
+        }
+    }
+
+    private @Nullable Stored peekIndex(byte[] name) {
+        try {
+            return state.keys().find(name, !slow);
+        } catch (StoreException e) {
+            return Stored.COLD; // A damaged table must not keep other keys alive.
         }
     }
 
@@ -268,7 +389,9 @@ final class PriorState {
         Lookup found = state.lookupNote(key, true);
         if (found.state() == Lookup.State.COLD) {
             needDisk();
+            beforeDisk();
             found = state.lookupNote(key, false);
+            afterDisk();
         }
         return found.entry();
     }
@@ -287,15 +410,33 @@ final class PriorState {
         readDisk = true;
     }
 
+    @Override
+    public void beforeDisk() {
+        needThread();
+        diskSinceNanos = state.nanos();
+    }
+
+    @Override
+    public void afterDisk() {
+        diskNanos += state.nanos() - diskSinceNanos;
+    }
+
+    /** Returns for how long the run has waited for the disk. */
+    long diskNanos() {
+        return diskNanos;
+    }
+
     /** Stops a quick run. */
-    void needThread() {
+    @Override
+    public void needThread() {
         if (!slow) {
             throw stop(Wait.THREAD);
         }
     }
 
     /** Counts work against the budget of a quick run: some steps, and bytes that are copied. */
-    void spend(int steps, long bytes) {
+    @Override
+    public void spend(int steps, long bytes) {
         stepsLeft -= steps + bytes / STEP_BYTES;
         if (stepsLeft < 0) {
             needThread();

@@ -1,7 +1,9 @@
 package dev.varve.commands;
 
+import dev.varve.commands.PriorState.Need;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
@@ -149,7 +151,8 @@ final class Run {
     private boolean conditionsHold() {
         for (int i = 0; i < command.conditions().size(); i++) {
             Condition condition = command.conditions().get(i);
-            PriorState.Key key = prior.key(condition.key(), condition instanceof Condition.ValueIs);
+            PriorState.Key key =
+                    prior.key(condition.key(), condition instanceof Condition.ValueIs ? Need.VALUE : Need.VERSION);
             if (!holds(condition, key)) {
                 refuse(i, key);
                 return false;
@@ -162,8 +165,12 @@ final class Run {
         return switch (condition) {
             case Condition.Exists _ -> key.exists;
             case Condition.Absent _ -> !key.exists;
-            case Condition.ValueIs is ->
-                key.exists && Arrays.equals(is.value(), prior.value(key, is.value().length, false));
+            case Condition.ValueIs is -> {
+                if (key.exists && key.isHead) {
+                    throw WrongType.of(key.key, prior.head(key).type());
+                }
+                yield key.exists && Arrays.equals(is.value(), prior.value(key, is.value().length, false));
+            }
             case Condition.RevisionIs is -> {
                 if (key.exists) {
                     prior.requireCommitted(key);
@@ -204,13 +211,15 @@ final class Run {
 
     private void applyOperations() {
         prior.spend(0, pending.sizeBytes);
-        WriteView view = new WriteView(prior, state, command.sender(), pending.times(), command.deletesAll());
+        WriteView view = new WriteView(prior, state, command.sender(), pending.times());
         List<Result> results = new ArrayList<>(command.operations().size());
         long resultBytes = 0;
         for (Operation operation : command.operations()) {
             Result result = operation.apply(view);
             if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
-                throw failure(operation, result.failure());
+                throw result.failure() == Result.Failure.WRONG_TYPE
+                        ? WrongType.of(operation.keys().getFirst(), result.type())
+                        : failure(operation, result.failure());
             }
             if (result.failure() == Result.Failure.SEND_AGAIN) {
                 encodeRefusal(result);
@@ -233,7 +242,7 @@ final class Run {
 
     /** Drops the changes of all operations, and gives the command this as its only result. */
     private void encodeRefusal(Result refusal) {
-        WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times(), false);
+        WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times());
         encode(new WriteBatch(), unchanged, List.of(refusal));
     }
 
@@ -257,17 +266,24 @@ final class Run {
         long computedBytes =
                 Math.max(0, view.writtenBytes() - pending.sizeBytes) + (row == null ? 0 : row.value().length);
         prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
-                + prior.readBytes
+                + view.keptBytes()
                 + (1 + PendingCommand.LOG_COPIES) * computedBytes);
         if (row == null && changesNothing) {
             answer = new Outcome.Committed(0, results);
             return;
         }
         PreparedWrite write = pending.prepare(
+                proposer, view.logged(changes), frames -> view.addRows(row == null ? frames : row.addTo(frames)));
+        effects = new Effects(
+                changes,
+                view.changedRows(),
+                row,
                 proposer,
-                view.expired() > 0 ? new WriteBatch() : changes,
-                frames -> view.addRows(row == null ? frames : row.addTo(frames)));
-        effects = new Effects(changes, row, proposer, write, results, null, view.earliestMicros(), view.expired());
+                write,
+                results,
+                null,
+                view.earliestMicros(),
+                view.expired());
     }
 
     private static StoreException failure(Operation operation, Result.Failure failure) {

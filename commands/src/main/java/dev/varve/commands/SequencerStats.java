@@ -10,6 +10,7 @@ package dev.varve.commands;
  * @param heldKeys keys with an uncommitted write or a waiting command
  * @param coldReads reads that had to go to disk since the start
  * @param expiry what this node knows of deadlines, while it leads
+ * @param sweptCollections replaced collections whose rows this node has deleted since the start
  */
 public record SequencerStats(
         int commandsInFlight,
@@ -17,4 +18,5 @@ public record SequencerStats(
         int waitingCommands,
         int heldKeys,
         long coldReads,
-        KeyExpiry.Stats expiry) {}
+        KeyExpiry.Stats expiry,
+        long sweptCollections) {}

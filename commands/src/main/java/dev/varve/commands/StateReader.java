@@ -1,13 +1,16 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
-import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredKeys;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,15 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public interface StateReader {
 
-    /** Looks up a key with its value. Only a resident read may answer {@link Lookup#COLD}. */
-    Lookup lookup(byte[] key, boolean resident);
-
-    /** Returns the revision and the deadline of a key. Only a resident read may return null, if it needs the disk. */
-    @Nullable
-    KeyVersion version(byte[] key, boolean resident);
-
-    /** Returns the length of a value without reading it, 0 if there is none. May wait for the disk. */
-    int valueLength(byte[] key);
+    /** Returns the keys and rows as of now. None of them is hidden because it has expired. */
+    StoredKeys keys();
 
     /** Looks up a row of the system keyspace. Only a resident read may answer {@link Lookup#COLD}. */
     Lookup lookupNote(byte[] key, boolean resident);
@@ -51,6 +47,12 @@ public interface StateReader {
      */
     long timeMicros();
 
+    /** Returns a clock that measures durations. */
+    long nanos();
+
+    /** Returns random numbers that no other node or process repeats. */
+    RandomGenerator random();
+
     /** Returns whether a key counts as absent from its deadline on, and not only when it has been deleted. */
     boolean hidesOverdue();
 
@@ -62,6 +64,16 @@ public interface StateReader {
     /** Returns the limits for the values of a write. */
     ValueLimits limits();
 
+    /** Returns the maximum size of a write with several changes. */
+    default int batchBytesMax() {
+        return limits().writeBytesMax();
+    }
+
+    /** Returns the sizes at which collections change their layout. */
+    default Thresholds thresholds() {
+        return Thresholds.DEFAULTS;
+    }
+
     /** Returns the revision of the present table of users. It grows with each change of a user. */
     long usersRevision();
 
@@ -72,4 +84,14 @@ public interface StateReader {
     /** Returns why a sender may not read or write a key, according to the present table of users; or null. */
     @Nullable
     StoreException refusal(Sender sender, Right.Kind right, byte[] key);
+
+    /** Returns which keys a sender may read, for a scan of many. */
+    default Predicate<byte[]> readable(Sender sender) {
+        return key -> refusal(sender, Right.Kind.READ, key) == null;
+    }
+
+    /** Returns why a sender may not publish on a channel, or null. */
+    default @Nullable StoreException refusalToPublish(Sender sender, byte[] channel) {
+        return refusal(sender, Right.Kind.WRITE, channel);
+    }
 }

@@ -1,34 +1,48 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Entry;
-import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.StoreReader;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** The applied state of a store. It hides no key, also if the store is one that does. Thread-safe. */
 public final class StoredState implements StateReader {
 
     private final StateMachine state;
-    private final StoreReader keys;
+    private final StoredKeys keys;
     private final NoteReader notes;
     private final ValueLimits limits;
+    private final int batchBytesMax;
+    private final Thresholds thresholds;
+    private final RandomGenerator random;
     private final Users users;
     private final OverdueKeys overdue;
 
     /** @param users the users of the store */
     public StoredState(Store store, Users users, OverdueKeys overdue) {
+        this(store, users, overdue, Thresholds.DEFAULTS);
+    }
+
+    StoredState(Store store, Users users, OverdueKeys overdue, Thresholds thresholds) {
         this.state = store.state();
-        this.keys = store.reader();
+        this.keys = store.reader().newest();
+        this.batchBytesMax = store.options().maxBatchBytes();
+        this.thresholds = thresholds;
+        // The revision keeps the generations of a store apart even if its environment repeats its numbers.
+        this.random = new SharedRandom(() ->
+                store.state().environment().random().nextLong() ^ store.state().visibleRevision());
         this.notes = new NoteReader(store);
         this.limits = ValueLimits.of(store.options());
         this.users = users;
@@ -36,18 +50,8 @@ public final class StoredState implements StateReader {
     }
 
     @Override
-    public Lookup lookup(byte[] key, boolean resident) {
-        return keys.lookup(key, resident);
-    }
-
-    @Override
-    public @Nullable KeyVersion version(byte[] key, boolean resident) {
-        return keys.version(key, resident);
-    }
-
-    @Override
-    public int valueLength(byte[] key) {
-        return keys.valueLength(key);
+    public StoredKeys keys() {
+        return keys;
     }
 
     @Override
@@ -86,6 +90,26 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public long nanos() {
+        return state.environment().ticker().nanos();
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return random;
+    }
+
+    @Override
+    public int batchBytesMax() {
+        return batchBytesMax;
+    }
+
+    @Override
+    public Thresholds thresholds() {
+        return thresholds;
+    }
+
+    @Override
     public boolean hidesOverdue() {
         return overdue.areHidden();
     }
@@ -119,5 +143,18 @@ public final class StoredState implements StateReader {
         return sender.equals(Sender.SYSTEM)
                 ? null
                 : CommandRights.refusal(users.find(sender.user(), sender.secretId()), right, key);
+    }
+
+    @Override
+    public Predicate<byte[]> readable(Sender sender) {
+        User user = users.find(sender.user(), sender.secretId());
+        return key -> sender.equals(Sender.SYSTEM) || (user != null && user.may(Right.Kind.READ, key));
+    }
+
+    @Override
+    public @Nullable StoreException refusalToPublish(Sender sender, byte[] channel) {
+        return sender.equals(Sender.SYSTEM)
+                ? null
+                : CommandRights.refusalToPublish(users.find(sender.user(), sender.secretId()), channel);
     }
 }

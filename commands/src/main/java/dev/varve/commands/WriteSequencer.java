@@ -89,6 +89,7 @@ public final class WriteSequencer {
     private final ValueMemory memory;
     private final RequestTable requests;
     private final KeyExpiry expiry;
+    private final RowSweeper sweeper;
 
     @GuardedBy("lock")
     private final UserBarrier users;
@@ -142,6 +143,7 @@ public final class WriteSequencer {
         this.waiting = new WaitingCommands(overlay, memory);
         this.users = new UserBarrier(state);
         this.expiry = new KeyExpiry(state, this);
+        this.sweeper = new RowSweeper(state, this);
     }
 
     /**
@@ -213,6 +215,7 @@ public final class WriteSequencer {
             passedMicros = 0;
             timeWrite = null;
             expiry.end();
+            sweeper.end();
             for (PendingCommand command : waiting.clear()) {
                 outbox.failed(command, reason);
             }
@@ -241,6 +244,7 @@ public final class WriteSequencer {
             requests.reset();
             users.begin();
             expiry.begin();
+            sweeper.begin();
         } finally {
             lock.unlock();
         }
@@ -250,6 +254,11 @@ public final class WriteSequencer {
     /** Returns what deletes the keys that have expired. The owner of this sequencer starts and closes it. */
     public KeyExpiry expiry() {
         return expiry;
+    }
+
+    /** Returns what deletes the rows of replaced collections. The owner of this sequencer starts and closes it. */
+    public RowSweeper sweeper() {
+        return sweeper;
     }
 
     /**
@@ -278,7 +287,8 @@ public final class WriteSequencer {
                     overlay.waiting(),
                     overlay.size(),
                     coldReads.get(),
-                    expiry.stats());
+                    expiry.stats(),
+                    sweeper.swept());
             actions = outbox.take();
         } finally {
             lock.unlock();
@@ -295,6 +305,8 @@ public final class WriteSequencer {
         if (write.failure == null) {
             requests.remember(write);
             expiry.committed(write.effects());
+        } else if (write.failure.kind() == StoreException.Kind.DISK_FULL) {
+            sweeper.diskIsFull();
         }
         if (lock.isHeldByCurrentThread()) {
             write.answerDue = true;
@@ -394,6 +406,9 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void await(PendingCommand pending, PriorState prior, PriorState.Wait wait) {
         pending.use(prior.used());
+        if (prior.wantedRange != null) {
+            pending.use(prior.wantedRange);
+        }
         switch (wait) {
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);

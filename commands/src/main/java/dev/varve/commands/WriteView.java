@@ -1,31 +1,54 @@
 package dev.varve.commands;
 
+import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.collections.DeadRows;
+import dev.varve.commands.collections.Generation;
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The view of the operations of one {@link Run}. It buffers their changes above the {@link PriorState}, each key once
- * with its last state, and maintains the deadline rows. Not thread-safe.
+ * with its last state. It deletes the rows of collections that are replaced, and maintains the deadline rows.
+ * Not thread-safe.
  */
 final class WriteView implements KeyView {
 
     /** The operations of one write may copy so many times the limit of its values, as repeated appends do. */
     private static final int COPIES_MAX = 32;
+
+    /** The operations may keep so many times that limit in memory: the largest value, and a reply that has it. */
+    private static final long HELD_WRITES_MAX = 2;
 
     private static final byte[] NOTHING = {};
 
@@ -33,54 +56,128 @@ final class WriteView implements KeyView {
     private final StateReader state;
     private final Sender sender;
     private final Times times;
-    private final boolean mayDeleteAll;
 
-    private Map<HeldKey, Change> changes = new LinkedHashMap<>(4);
-    private boolean deletesAll;
+    private final Map<HeldKey, Change> changes = new LinkedHashMap<>(4);
+
+    /** The collections that operations have opened or created, unless they are replaced since. Null if none. */
+    private @Nullable Map<HeldKey, Opened> opened;
+
+    private @Nullable DeadRows deadRows;
+    private List<KeyRange> deletedRanges = List.of();
+    private List<Message> messages = List.of();
     private final List<byte[]> expiredRows = new ArrayList<>(0);
     private final List<byte[]> oldRows = new ArrayList<>(0);
     private final List<byte[]> newRows = new ArrayList<>(0);
     private long earliestMicros = Long.MAX_VALUE;
 
-    /** The size of the values that the operations have set, and not replaced or deleted since. */
+    /** The size of the values, rows and messages that the operations have set, and not replaced or deleted since. */
     private long writtenBytes;
 
+    /** The memory that the operations {@linkplain #hold keep} themselves. */
+    private long heldBytes;
+
+    /** The bytes that expired keys and their deadline rows take in the write. */
+    private long expiredBytes;
+
     private long copiedBytes;
+    private Map<HeldKey, RowChanges> changedRows = Map.of();
 
     /**
      * A changed key.
      *
      * @param existed whether the key existed before the command
      * @param formerMicros the deadline that it had in the store, or 0
-     * @param now null if the key is deleted
+     * @param now null if the key is deleted. A collection is among the {@link #opened} ones, and may be empty
      */
     private record Change(
-            boolean existed, long formerMicros, @Nullable StoredValue now) {}
+            boolean existed, long formerMicros, @Nullable StoredValue now) {
 
-    /** @param mayDeleteAll whether the command has announced that, and so holds all keys */
-    WriteView(PriorState prior, StateReader state, Sender sender, Times times, boolean mayDeleteAll) {
+        long stringBytes() {
+            return now != null && now.isString() ? now.bytes().length : 0;
+        }
+    }
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Message(byte[] channel, byte[] bytes, boolean sharded) {}
+
+    /** A collection in this view. Its first change makes it a change of its key. */
+    private final class Opened implements KeyRows.Owner {
+        final HeldKey name;
+        final KeyRows rows;
+
+        /** The head before the command, or null if the command has created the collection. */
+        final @Nullable Head origin;
+
+        boolean isChanged;
+        boolean isReplaced;
+
+        /** The part of {@link #writtenBytes} that this collection takes. */
+        long countedBytes;
+
+        Opened(PriorState.Key key) {
+            this.name = new HeldKey(key.key);
+            this.origin = prior.head(key);
+            this.rows = KeyRows.open(key.key, origin, prior.rows(key), state.thresholds(), prior, this);
+        }
+
+        Opened(HeldKey name, KeyType type) {
+            this.name = name;
+            this.origin = null;
+            this.rows = KeyRows.create(name.key, type, random().nextLong(), state.thresholds(), prior, this);
+            this.isChanged = true;
+        }
+
+        @Override
+        public void beforeChange() {
+            if (isReplaced) {
+                throw new IllegalStateException("an operation changes a collection that it has replaced");
+            }
+            if (!isChanged) {
+                require(Right.Kind.WRITE, name.key);
+                long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
+                changes.put(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
+                isChanged = true;
+            }
+        }
+
+        @Override
+        public void afterChange() {
+            long bytes = rows.writeBytes();
+            writtenBytes += bytes - countedBytes;
+            countedBytes = bytes;
+            checkSize();
+        }
+    }
+
+    WriteView(PriorState prior, StateReader state, Sender sender, Times times) {
         this.prior = prior;
         this.state = state;
         this.sender = sender;
         this.times = times;
-        this.mayDeleteAll = mayDeleteAll;
     }
 
-    // ---- For operations ----
+    // ---- For operations: keys ----
 
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
         require(Right.Kind.READ, key);
-        Change change = changes.isEmpty() ? null : changes.get(new HeldKey(key));
-        if (change != null || deletesAll) {
-            StoredValue now = change == null ? null : change.now;
-            return now == null || now.bytes().length <= lengthMax
+        HeldKey name = changes.isEmpty() ? null : new HeldKey(key);
+        Change change = name == null ? null : changes.get(name);
+        if (name != null && change != null) {
+            prior.spend(1, 0);
+            StoredValue now = now(name, change);
+            return now == null || change.stringBytes() <= lengthMax
                     ? now
-                    : StoredValue.withoutBytes(now.deadlineMicros());
+                    : StoredValue.withoutBytes(now.type(), now.deadlineMicros());
         }
-        PriorState.Key found = prior.key(key, lengthMax >= 0);
+        if (isInDeletedRange(key)) {
+            return null;
+        }
+        PriorState.Key found = prior.key(key, lengthMax < 0 ? Need.HEAD : Need.VALUE);
         if (!found.exists) {
             return null;
+        } else if (found.isHead) {
+            return StoredValue.withoutBytes(prior.head(found).type(), found.deadlineMicros);
         }
         byte[] value = lengthMax < 0 ? null : prior.value(found, lengthMax, true);
         return value == null
@@ -88,10 +185,25 @@ final class WriteView implements KeyView {
                 : new StoredValue(value, found.deadlineMicros);
     }
 
+    /** Returns what a changed key holds. A collection that has lost its last row does not exist. */
+    private @Nullable StoredValue now(HeldKey name, Change change) {
+        StoredValue now = change.now;
+        return now == null || now.isString() || collection(name).rows.exists() ? now : null;
+    }
+
+    private boolean isInDeletedRange(byte[] key) {
+        for (KeyRange range : deletedRanges) {
+            if (range.contains(key)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     @Override
     public long revision(byte[] key) {
         require(Right.Kind.READ, key);
-        PriorState.Key found = prior.key(key, false);
+        PriorState.Key found = prior.key(key, Need.VERSION);
         prior.requireCommitted(found);
         return found.committedRevision();
     }
@@ -99,44 +211,245 @@ final class WriteView implements KeyView {
     @Override
     public void put(byte[] key, byte[] value, long deadlineMicros) {
         prior.spend(0, value.length);
-        set(key, new StoredValue(value, deadlineMicros));
+        replace(new HeldKey(key), new StoredValue(value, deadlineMicros));
     }
 
     @Override
     public void delete(byte[] key) {
-        set(key, null);
+        replace(new HeldKey(key), null);
     }
 
-    private void set(byte[] key, @Nullable StoredValue value) {
-        require(Right.Kind.WRITE, key);
-        HeldKey name = new HeldKey(key);
+    /** Replaces what a key holds, and deletes the rows that it had. */
+    private void replace(HeldKey name, @Nullable StoredValue value) {
+        require(Right.Kind.WRITE, name.key);
         Change before = changes.get(name);
+        Opened former = opened == null ? null : opened.get(name);
         long present = 0;
         if (before != null) {
-            writtenBytes -= before.now == null ? 0 : before.now.bytes().length;
+            writtenBytes -= before.stringBytes();
             present = before.now == null ? 0 : before.now.deadlineMicros();
-        } else if (deletesAll) {
+        } else if (isInDeletedRange(name.key)) {
             before = new Change(false, 0, null);
         } else {
-            PriorState.Key found = prior.key(key, false);
-            before = new Change(found.exists, found.deadlineMicros, null);
+            PriorState.Key found = prior.key(name.key, Need.HEAD);
+            if (found.isHead && former == null) {
+                deadRows().add(name.key, prior.head(found));
+            }
+            // Deleting an overdue collection deletes its head too, which must not outlive its rows.
+            before = new Change(found.exists || found.isHead, found.deadlineMicros, null);
             present = found.exists ? found.deadlineMicros : 0;
         }
-        long deadline = value == null ? 0 : value.deadlineMicros();
-        StoredValue now = deadline != 0 && deadline != present && deadline <= times.clusterMicros() ? null : value;
-        changes.put(name, new Change(before.existed, before.formerMicros, now));
-        writtenBytes += now == null ? 0 : now.bytes().length;
-        limits().check("store", writtenBytes);
+        if (former != null) {
+            discard(former);
+            deleteRows(former);
+        }
+        StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
+        Change change = new Change(before.existed, before.formerMicros, now);
+        changes.put(name, change);
+        writtenBytes += change.stringBytes();
+        limits().check("store", writtenBytes());
+    }
+
+    private boolean hasPassed(long deadlineMicros, long presentMicros) {
+        return deadlineMicros != 0 && deadlineMicros != presentMicros && deadlineMicros <= times.clusterMicros();
     }
 
     @Override
-    public void deleteAll() {
-        if (!mayDeleteAll) {
-            throw new IllegalStateException("an operation deletes all keys, and has not announced that");
+    public void setDeadline(byte[] key, long deadlineMicros) {
+        StoredValue present = Objects.requireNonNull(get(key), "the key does not exist");
+        if (present.isString()) {
+            put(key, present.bytes(), deadlineMicros);
+        } else if (hasPassed(deadlineMicros, present.deadlineMicros())) {
+            delete(key);
+        } else {
+            Opened collection = open(key);
+            collection.beforeChange();
+            Change before = Objects.requireNonNull(changes.get(collection.name));
+            StoredValue now = StoredValue.withoutBytes(present.type(), deadlineMicros);
+            changes.put(collection.name, new Change(before.existed, before.formerMicros, now));
+            collection.afterChange();
         }
-        changes = new LinkedHashMap<>(4);
-        writtenBytes = 0;
-        deletesAll = true;
+    }
+
+    @Override
+    public void copyKey(byte[] from, byte[] to) {
+        StoredValue source = Objects.requireNonNull(get(from), "the key does not exist");
+        if (source.isString()) {
+            put(to, source.bytes(), source.deadlineMicros());
+            return;
+        }
+        Rows rows = open(from).rows;
+        limits().check("store", rows.sizeBytes() + rows.count() * to.length); // Before any row is read.
+        Rows copy = create(to, source.type());
+        copy.setFields(rows.fields());
+        rows.forEach(row -> {
+            copy.add(row.suffix(), row.value());
+            return true;
+        });
+        setDeadline(to, source.deadlineMicros());
+    }
+
+    @Override
+    public void deleteKeys(KeyRange range) {
+        if (range.isEmpty()) {
+            return;
+        }
+        StoreException refusal = state.refusal(new Write().deleteRange(range).command(sender));
+        if (refusal != null) {
+            throw refusal;
+        }
+        prior.requireRange(range);
+        prior.spend(1 + changes.size() + deletedRanges.size(), 0);
+        changes.entrySet().removeIf(change -> {
+            boolean isDeleted = range.contains(change.getKey().key);
+            writtenBytes -= isDeleted ? change.getValue().stringBytes() : 0;
+            return isDeleted;
+        });
+        if (opened != null) { // Their stored rows go with the range.
+            List.copyOf(opened.values()).stream()
+                    .filter(collection -> range.contains(collection.name.key))
+                    .forEach(this::discard);
+        }
+        if (!deletedRanges.contains(range)) {
+            deletedRanges = with(deletedRanges, range);
+        }
+    }
+
+    @Override
+    public void scanKeys(KeyRange range, KeyVisitor visitor) {
+        NavigableMap<byte[], Optional<KeyType>> own = new TreeMap<>(Arrays::compareUnsigned);
+        Predicate<byte[]> readable = state.readable(sender);
+        changes.forEach((name, change) -> {
+            if (range.contains(name.key) && readable.test(name.key)) {
+                own.put(name.key, Optional.ofNullable(now(name, change)).map(StoredValue::type));
+            }
+        });
+        KeyScan.visit(range, state, prior, own, key -> !isInDeletedRange(key) && readable.test(key), visitor);
+    }
+
+    // ---- For operations: collections and messages ----
+
+    @Override
+    public @Nullable Rows rows(byte[] key) {
+        StoredValue found = find(key);
+        return found == null || found.isString() ? null : open(key).rows;
+    }
+
+    /** Returns the collection of a key that has one. */
+    private Opened open(byte[] key) {
+        Opened collection = opened().get(new HeldKey(key));
+        if (collection == null) {
+            PriorState.Key found = prior.key(key, Need.HEAD);
+            prior.count(found, true);
+            collection = new Opened(found);
+            opened().put(collection.name, collection);
+        }
+        return collection;
+    }
+
+    @Override
+    public Rows create(byte[] key, KeyType type) {
+        if (type == KeyType.STRING) {
+            throw new IllegalArgumentException("a string has no rows");
+        } else if (key.length > RowKeys.KEY_BYTES_MAX) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the key of a " + type.text() + " has " + key.length + " bytes, the limit is "
+                            + RowKeys.KEY_BYTES_MAX);
+        }
+        HeldKey name = new HeldKey(key);
+        replace(name, StoredValue.withoutBytes(type, 0));
+        Opened collection = new Opened(name, type);
+        opened().put(name, collection);
+        collection.afterChange();
+        return collection.rows;
+    }
+
+    private Map<HeldKey, Opened> opened() {
+        opened = opened == null ? new HashMap<>(4) : opened;
+        return opened;
+    }
+
+    private Opened collection(HeldKey name) {
+        return Objects.requireNonNull(opened().get(name));
+    }
+
+    /** Drops a collection with its changes. The operation can still read it. */
+    private void discard(Opened collection) {
+        opened().remove(collection.name);
+        collection.isReplaced = true;
+        writtenBytes -= collection.countedBytes;
+    }
+
+    /** Deletes the stored rows of a collection that is gone. An emptied one has the deletes among its changes. */
+    private void deleteRows(Opened collection) {
+        if (collection.origin != null && collection.rows.count() > 0) {
+            deadRows().add(collection.name.key, collection.origin);
+        } else if (collection.origin != null) {
+            deadRows().add(collection.rows);
+        }
+    }
+
+    private DeadRows deadRows() {
+        deadRows = deadRows == null ? new DeadRows() : deadRows;
+        return deadRows;
+    }
+
+    @Override
+    public void publish(byte[] channel, byte[] message, boolean sharded) {
+        StoreException refusal = state.refusalToPublish(sender, channel);
+        if (refusal != null) {
+            throw refusal;
+        }
+        long bytes = (long) StoreOptions.CHANGE_BYTES + channel.length + message.length;
+        prior.spend(1, bytes);
+        messages = with(messages, new Message(channel, message, sharded));
+        writtenBytes += bytes;
+        checkSize();
+    }
+
+    private static <T> List<T> with(List<T> list, T element) {
+        List<T> longer = list.isEmpty() ? new ArrayList<>(2) : list;
+        longer.add(element);
+        return longer;
+    }
+
+    // ---- For operations: limits ----
+
+    private void checkSize() {
+        limits().check("store", writtenBytes());
+        prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+    }
+
+    @Override
+    public void spend(int steps) {
+        prior.spend(steps, 0);
+    }
+
+    @Override
+    public void hold(long bytes) {
+        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the command would keep more than " + HELD_WRITES_MAX + " times the limit of "
+                            + limits().writeBytesMax()
+                            + " bytes in memory (--max-batch-bytes); ask for less at a time");
+        }
+        heldBytes = Math.max(0, heldBytes + bytes);
+        if (bytes > 0) {
+            prior.spend(0, bytes);
+            prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+        }
+    }
+
+    @Override
+    public long diskNanos() {
+        return prior.diskNanos();
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return state.random();
     }
 
     @Override
@@ -171,15 +484,33 @@ final class WriteView implements KeyView {
         }
     }
 
-    // ---- For the operations of expiry ----
+    // ---- For the operations of expiry and of the sweeper ----
 
     PriorState prior() {
         return prior;
     }
 
-    /** Deletes a key whose deadline has passed, and its row. The command must change no key in another way. */
-    void expire(byte[] key, long deadlineMicros) {
-        expiredRows.add(DeadlineRow.of(deadlineMicros, key));
+    /** Deletes a key whose deadline has passed, and its rows. The command must change no key in another way. */
+    void expire(byte[] key, Stored stored) {
+        expiredRows.add(DeadlineRow.of(stored.deadlineMicros(), key));
+        expiredBytes += 2L * (StoreOptions.CHANGE_BYTES + Long.BYTES + key.length);
+        try {
+            if (stored.isHead() && stored.value() != null) {
+                deadRows().add(key, Head.decode(stored.value()));
+            }
+        } catch (StoreException e) {
+            // A head that cannot be decoded expires all the same, and the sweeper finds its rows.
+        }
+    }
+
+    /** Returns whether the write has half the size that it may have. */
+    boolean isHalfFull() {
+        return expiredBytes + writtenBytes() > state.batchBytesMax() / 2;
+    }
+
+    /** Deletes the rows of a generation that no head has. */
+    void dropRows(Generation generation) {
+        deadRows().add(generation);
     }
 
     /** Deletes a deadline row that no key needs. */
@@ -189,27 +520,80 @@ final class WriteView implements KeyView {
 
     // ---- For the run ----
 
-    /** Returns the size of the new values. */
+    /** Returns the size of the new values, rows and messages. */
     long writtenBytes() {
-        return writtenBytes;
+        return writtenBytes + (deadRows == null ? 0 : deadRows.sizeBytes());
+    }
+
+    /** Returns the memory that the results may take: they are values that were read, or replies that are held. */
+    long keptBytes() {
+        return Math.max(prior.readBytes, heldBytes);
     }
 
     /** Adds the changes to a batch, as later commands must see them. Called once, after the last operation. */
     void addTo(WriteBatch batch) {
-        if (deletesAll) {
-            batch.deleteRange(KeyRange.all());
-        }
+        deletedRanges.forEach(batch::deleteRange);
         expiredRows.forEach(row -> batch.delete(DeadlineRow.key(row)));
-        changes.forEach((name, change) -> add(batch, name.key, change));
+        if (deadRows != null) {
+            deadRows.addTo(batch);
+        }
+        changes.forEach((name, change) -> add(batch, name, change));
+        messages.forEach(each -> CollectionChanges.of(batch).publish(each.channel, each.bytes, each.sharded));
+        if (opened != null && onlyRemoves()) {
+            CollectionChanges.of(batch).markShrinking();
+        }
     }
 
-    private void add(WriteBatch batch, byte[] key, Change change) {
-        StoredValue now = change.now;
+    /** Returns whether the write puts a head, removes members and adds nothing, so that a full disk can take it. */
+    private boolean onlyRemoves() {
+        boolean putsHead = false;
+        boolean removes = deadRows != null;
+        for (Map.Entry<HeldKey, Change> change : changes.entrySet()) {
+            StoredValue now = now(change.getKey(), change.getValue());
+            KeyRows rows = now == null || now.isString() ? null : collection(change.getKey()).rows;
+            if (now != null && (rows == null || rows.hasGrown())) {
+                return false;
+            }
+            putsHead |= rows != null;
+            removes |= rows == null ? change.getValue().existed : rows.hasShrunk();
+        }
+        return putsHead && removes && messages.isEmpty();
+    }
+
+    /** Returns the changes for the log. The frames of expired keys have a form of their own; see {@link #addRows}. */
+    WriteBatch logged(WriteBatch batch) {
+        if (expiredRows.isEmpty()) {
+            return batch;
+        }
+        WriteBatch rows = new WriteBatch();
+        if (deadRows != null) {
+            deadRows.addTo(rows);
+        }
+        return rows;
+    }
+
+    /** Returns the changed rows of the heads that {@link #addTo} has put. */
+    Map<HeldKey, RowChanges> changedRows() {
+        return changedRows;
+    }
+
+    private void add(WriteBatch batch, HeldKey name, Change change) {
+        byte[] key = name.key;
+        StoredValue now = now(name, change);
         long deadline = now == null ? 0 : now.deadlineMicros();
+        RowChanges rows = change.now == null || change.now.isString()
+                ? null
+                : collection(name).rows.addRowsTo(batch);
         if (now == null && !change.existed) {
             return;
         } else if (now == null) {
             batch.delete(key);
+        } else if (!now.isString()) {
+            CollectionChanges.of(batch).putHead(key, collection(name).rows.head(), deadline);
+            if (rows != null) {
+                changedRows = changedRows.isEmpty() ? new HashMap<>(4) : changedRows;
+                changedRows.put(name, rows);
+            }
         } else if (deadline == 0) {
             batch.put(key, now.bytes());
         } else {

@@ -1,37 +1,51 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
-import dev.varve.storage.KeyVersion;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
+import dev.varve.storage.Order;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A log and the state above it, controlled by the test. The test applies, reports and fails writes step by step. Keeps
  * only the promises of {@link Proposer}.
  */
-final class FakeLog implements StateReader, Proposer {
+final class FakeLog implements StateReader, StoredKeys, Proposer {
 
     private record Accepted(WriteBatch batch, @Nullable SystemRows rows, WriteCallback callback) {}
 
@@ -58,6 +72,28 @@ final class FakeLog implements StateReader, Proposer {
 
     /** How often the sequencer has read a value. */
     int valueReads;
+
+    /** How often it has read a row, or begun a scan of rows. */
+    int rowReads;
+
+    /** Encodes a batch as a store does. Without it, the rows of collections are not applied. */
+    @Nullable
+    Function<WriteBatch, FrameEncoder> encoder;
+
+    /** The frames of the last batch that was applied with the encoder. */
+    @Nullable
+    FrameEncoder lastFrames;
+
+    Thresholds thresholds = Thresholds.DEFAULTS;
+
+    /** The time that has passed in reads from disk. */
+    long nanos;
+
+    /** The applied rows of collections. */
+    final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
+
+    private final TreeSet<byte[]> heads = new TreeSet<>(Arrays::compareUnsigned);
+    private final RandomGenerator random = new SplittableRandom(1);
 
     private final ArrayDeque<Accepted> accepted = new ArrayDeque<>();
     private final ArrayDeque<Applied> applied = new ArrayDeque<>();
@@ -165,40 +201,93 @@ final class FakeLog implements StateReader, Proposer {
     }
 
     @Override
-    public Lookup lookup(byte[] key, boolean resident) {
-        if (resident && isCold(key)) {
-            return Lookup.COLD;
-        }
-        valueReads++;
-        Lookup found = found(state.get(key));
-        if (!resident) {
-            read();
-        }
-        return found;
-    }
-
-    private Lookup found(@Nullable Entry entry) {
-        return entry == null
-                ? Lookup.ABSENT
-                : new Lookup(Lookup.State.FOUND, entry, deadlines.getOrDefault(entry.key(), 0L));
-    }
-
-    private KeyVersion versionOf(@Nullable Entry entry) {
-        return entry == null
-                ? KeyVersion.ABSENT
-                : new KeyVersion(entry.revision(), deadlines.getOrDefault(entry.key(), 0L));
+    public long nanos() {
+        return nanos;
     }
 
     @Override
-    public @Nullable KeyVersion version(byte[] key, boolean resident) {
+    public RandomGenerator random() {
+        return random;
+    }
+
+    @Override
+    public Thresholds thresholds() {
+        return thresholds;
+    }
+
+    @Override
+    public StoredKeys keys() {
+        return this;
+    }
+
+    @Override
+    public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
+        return read(key, true, lengthMax, resident);
+    }
+
+    @Override
+    public @Nullable Stored find(byte[] key, boolean resident) {
+        return read(key, false, -1, resident);
+    }
+
+    private @Nullable Stored read(byte[] key, boolean withHead, int lengthMax, boolean resident) {
         if (resident && isCold(key)) {
-            return null;
+            return Stored.COLD;
         }
-        KeyVersion found = versionOf(state.get(key));
+        Stored found = stored(key);
+        if (found != null && (found.length() <= lengthMax || (withHead && found.isHead()))) {
+            valueReads++;
+        } else if (found != null) {
+            found = new Stored(found.revision(), found.deadlineMicros(), found.isHead(), found.length(), null);
+        }
         if (!resident) {
             read();
         }
         return found;
+    }
+
+    /** Returns an applied key with its value, for the test itself. */
+    @Nullable
+    Stored stored(byte[] key) {
+        Entry entry = state.get(key);
+        return entry == null
+                ? null
+                : new Stored(entry.revision(), deadline(key), heads.contains(key), entry.value().length, entry.value());
+    }
+
+    @Override
+    public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
+        if (resident && isCold(RowKeys.key(rowKey))) {
+            return Stored.COLD;
+        }
+        rowReads++;
+        byte[] value = rows.get(rowKey);
+        if (!resident) {
+            read();
+        }
+        return value == null ? null : new Stored(1, 0, false, value.length, value.length <= lengthMax ? value : null);
+    }
+
+    @Override
+    public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
+        return cursor(state.keySet().stream().filter(range::contains), this::stored, order);
+    }
+
+    @Override
+    public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
+        rowReads++;
+        Function<byte[], @Nullable Stored> row = key -> {
+            byte[] value = Objects.requireNonNull(rows.get(key));
+            return new Stored(1, 0, false, value.length, value);
+        };
+        return cursor(rows.subMap(from, to).keySet().stream(), row, order);
+    }
+
+    private StoredCursor cursor(Stream<byte[]> keys, Function<byte[], @Nullable Stored> stored, Order order) {
+        List<Map.Entry<byte[], Stored>> entries = keys.map(
+                        key -> Map.entry(key, Objects.requireNonNull(stored.apply(key))))
+                .toList();
+        return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), this::read);
     }
 
     @Override
@@ -243,16 +332,11 @@ final class FakeLog implements StateReader, Proposer {
         return staysCold != null;
     }
 
-    @Override
-    public int valueLength(byte[] key) {
-        Entry entry = state.get(key);
-        return entry == null ? 0 : entry.value().length;
-    }
-
     private void read() {
         if (readFailure != null) {
             throw readFailure;
         }
+        nanos += 1000;
         whileReading.run();
     }
 
@@ -268,10 +352,21 @@ final class FakeLog implements StateReader, Proposer {
                 case Mutation.OfValue put -> {
                     state.put(put.key(), new Entry(put.key(), put.value(), revision));
                     deadlines.put(put.key(), put.deadlineMicros());
+                    heads.remove(put.key());
+                    if (CollectionChanges.isHead(next.batch, put)) {
+                        heads.add(put.key());
+                    }
                 }
                 case Mutation.Delete delete -> state.remove(delete.key());
-                case Mutation.DeleteRange delete -> state.keySet().removeIf(delete.range()::contains);
+                case Mutation.DeleteRange delete -> {
+                    state.keySet().removeIf(delete.range()::contains);
+                    rows.keySet().removeIf(row -> delete.range().contains(RowKeys.key(row)));
+                }
             }
+        }
+        if (encoder != null && !next.batch.isEmpty()) {
+            lastFrames = encoder.apply(next.batch);
+            applyCollectionRows(lastFrames);
         }
         if (next.rows != null && !applyRows(next.rows) && next.batch.isEmpty()) {
             usersRevision = revision;
@@ -281,6 +376,24 @@ final class FakeLog implements StateReader, Proposer {
         applied.add(new Applied(next.callback, revision));
         whenApplied.run();
         return true;
+    }
+
+    private void applyCollectionRows(FrameEncoder frames) {
+        FrameCursor frame = FrameCursor.trusted(frames.payload());
+        try {
+            while (frame.next()) {
+                if (frame.keyspace() != Frames.ROWS || frame.kind() == FrameKind.MESSAGE) {
+                    continue;
+                }
+                switch (frame.kind()) {
+                    case FrameKind.PUT -> rows.put(frame.key(), frame.value());
+                    case FrameKind.DELETE -> rows.remove(frame.key());
+                    default -> rows.subMap(frame.key(), frame.value()).clear();
+                }
+            }
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
     }
 
     /** Applies the frames of some rows. Returns false if there are none, as in these tests for changes of users. */
@@ -323,7 +436,7 @@ final class FakeLog implements StateReader, Proposer {
 
     /** Returns the deadline of an applied key, or 0. */
     long deadline(byte[] key) {
-        return versionOf(state.get(key)).deadlineMicros();
+        return state.containsKey(key) ? deadlines.getOrDefault(key, 0L) : 0;
     }
 
     /** Reports the next visible write. */
@@ -410,6 +523,7 @@ final class FakeLog implements StateReader, Proposer {
     long preload(byte[] key, byte[] value) {
         revision++;
         deadlines.remove(key);
+        heads.remove(key);
         state.put(key, new Entry(key, value, revision));
         return revision;
     }

@@ -44,7 +44,7 @@ final class OnceTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry(), 0));
     }
 
     private Answer submit(Command command) {

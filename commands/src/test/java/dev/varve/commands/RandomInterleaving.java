@@ -80,7 +80,7 @@ final class RandomInterleaving {
         }
         new SequencerModel(states, log.ended).check(List.of(history));
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry(), 0));
         return endings();
     }
 

@@ -44,7 +44,7 @@ final class RunTest {
             pool.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry(), 0));
     }
 
     private Answer submit(Command command) {
@@ -159,7 +159,6 @@ final class RunTest {
 
         log.forbidden = (right, key) -> Arrays.equals(key, B);
         assertThat(script(A, new Operation.Get(B)::apply).failure).hasMessage("may not READ");
-        assertThat(script(A, new Operation.DeleteAll()::apply).failure).hasMessageContaining("has not announced");
         assertThat(log.pending()).isZero();
     }
 

@@ -2,12 +2,15 @@ package dev.varve.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -19,7 +22,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -320,8 +325,53 @@ final class SequencerModel {
         }
 
         @Override
-        public void deleteAll() {
-            keys.clear();
+        public void deleteKeys(KeyRange range) {
+            keys.keySet().removeIf(key -> range.contains(new byte[] {key}));
+        }
+
+        @Override
+        public void setDeadline(byte[] key, long deadlineMicros) {
+            keys.put(key[0], new Stored(Objects.requireNonNull(live(key)).value, revision, deadlineMicros));
+        }
+
+        @Override
+        public void copyKey(byte[] from, byte[] to) {
+            Stored source = Objects.requireNonNull(live(from));
+            keys.put(to[0], new Stored(source.value, revision, source.deadline));
+        }
+
+        @Override
+        public @Nullable Rows rows(byte[] key) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public Rows create(byte[] key, KeyType type) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public void scanKeys(KeyRange range, KeyVisitor visitor) {
+            throw new UnsupportedOperationException("a scan need not see pending writes, so the model has none");
+        }
+
+        @Override
+        public void publish(byte[] channel, byte[] message, boolean sharded) {}
+
+        @Override
+        public void spend(int steps) {}
+
+        @Override
+        public void hold(long bytes) {}
+
+        @Override
+        public long diskNanos() {
+            return 0;
+        }
+
+        @Override
+        public RandomGenerator random() {
+            return new SplittableRandom(1);
         }
 
         @Override

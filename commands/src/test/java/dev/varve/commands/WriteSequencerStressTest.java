@@ -7,12 +7,16 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
-import dev.varve.storage.KeyVersion;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
+import dev.varve.storage.Order;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import java.util.ArrayList;
@@ -29,6 +33,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -46,7 +51,7 @@ final class WriteSequencerStressTest {
     private final StoreException full = new StoreException(StoreException.Kind.DISK_FULL, "no space");
 
     /** Commits the gathered writes as a group, on its own thread. Sometimes it fails a group and all later ones. */
-    private final class ThreadedLog implements StateReader, Proposer, AutoCloseable {
+    private final class ThreadedLog implements StateReader, StoredKeys, Proposer, AutoCloseable {
         private record Accepted(WriteBatch batch, WriteCallback callback) {}
 
         private final ConcurrentSkipListMap<byte[], Entry> state = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
@@ -158,21 +163,47 @@ final class WriteSequencerStressTest {
         }
 
         @Override
-        public Lookup lookup(byte[] key, boolean resident) {
-            Entry entry = state.get(key);
-            return resident && key[0] % 2 == 0 ? Lookup.COLD : entry == null ? Lookup.ABSENT : Lookup.found(entry);
+        public StoredKeys keys() {
+            return this;
         }
 
         @Override
-        public int valueLength(byte[] key) {
+        public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
             Entry entry = state.get(key);
-            return entry == null ? 0 : entry.value().length;
+            if (resident && key[0] % 2 == 0) {
+                return Stored.COLD;
+            }
+            return entry == null ? null : new Stored(entry.revision(), 0, false, entry.value().length, entry.value());
         }
 
         @Override
-        public @Nullable KeyVersion version(byte[] key, boolean resident) {
-            Entry entry = state.get(key);
-            return resident && key[0] % 2 == 0 ? null : new KeyVersion(entry == null ? 0 : entry.revision(), 0);
+        public @Nullable Stored find(byte[] key, boolean resident) {
+            return key(key, -1, resident);
+        }
+
+        @Override
+        public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public long nanos() {
+            return 0;
+        }
+
+        @Override
+        public RandomGenerator random() {
+            throw new UnsupportedOperationException();
         }
 
         @Override
@@ -250,7 +281,7 @@ final class WriteSequencerStressTest {
                     .as("%s commands have no answer: %s", answers.getCount(), sequencer.stats())
                     .isTrue();
             SequencerStats stats = sequencer.stats();
-            assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+            assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry(), 0));
             assertThat(stats.coldReads()).isPositive();
         }
         new SequencerModel(log.states, List.of()).check(histories);

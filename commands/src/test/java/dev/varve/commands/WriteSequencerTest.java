@@ -35,7 +35,7 @@ final class WriteSequencerTest {
             coldReads.runAll();
         }
         SequencerStats stats = sequencer.stats();
-        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry()));
+        assertThat(stats).isEqualTo(new SequencerStats(0, 0, 0, 0, stats.coldReads(), stats.expiry(), 0));
     }
 
     @Test

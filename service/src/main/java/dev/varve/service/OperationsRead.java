@@ -4,6 +4,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,12 +15,18 @@ final class OperationsRead {
     /** More operations would keep the thread of the request from other requests. */
     private static final int AT_ONCE_MAX = 1000;
 
+    /** A reply that has outgrown its memory is built again, with so many times the size that it had reached. */
+    private static final int GROWTH = 4;
+
     private final Reading reading;
     private final List<Operation> operations;
     private final ResultsReader reader;
 
     /** The memory that the reader has reserved for the values. */
     private long reservedBytes;
+
+    /** Whether the operation on one key reads rows, which must be of the same revision as their head. */
+    private boolean needsSnapshot;
 
     OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
         this.reading = reading;
@@ -38,12 +45,16 @@ final class OperationsRead {
         }
     }
 
-    /** Returns null if the operations have to wait for something, or if a write came in between. */
+    /** Returns null if the operations have to wait for something. */
     private @Nullable List<Result> fromMemory() {
-        long revision = reading.store.revision();
         try {
-            List<Result> results = apply(new ReadView(reading, null, true, this::fits), false);
-            return isOneKey() || reading.store.revision() == revision ? results : null;
+            List<Result> results = fromNewest();
+            if (results != null) {
+                return results;
+            }
+            try (Snapshot snapshot = reading.snapshot()) {
+                return apply(new ReadView(reading, snapshot, true, this::fits), false);
+            }
         } catch (ReadView.Stop stop) {
             return null;
         } catch (StoreException e) {
@@ -51,6 +62,20 @@ final class OperationsRead {
                 return null; // The other way reports it.
             }
             throw e;
+        }
+    }
+
+    /** Reads without the cost of a snapshot. Returns null if a write came in between. */
+    private @Nullable List<Result> fromNewest() {
+        ReadView view = new ReadView(reading, null, true, this::fits);
+        try {
+            List<Result> results = apply(view, false);
+            return isOneKey() || view.isConsistent() ? results : null;
+        } catch (ReadView.Stop stop) {
+            if (stop.need == ReadView.Need.SNAPSHOT) {
+                return null;
+            }
+            throw stop;
         }
     }
 
@@ -75,7 +100,8 @@ final class OperationsRead {
         for (Operation operation : operations) {
             reading.requireTime();
             for (byte[] key : operation.keysWithValue()) {
-                bytes += ReadView.VALUE_BYTES + reading.store.valueLength(key);
+                Stored found = reading.store.reader().newest().find(key, false);
+                bytes += ReadView.VALUE_BYTES + (found == null || found.isHead() ? 0 : found.length());
             }
         }
         long memory = memoryFor(Math.max(bytes, leastBytes));
@@ -89,19 +115,40 @@ final class OperationsRead {
 
     /** Applies the operations on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
-        try (Snapshot snapshot = isOneKey() && !reading.hasTime() ? null : reading.snapshot()) {
+        try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {
             ReadView view = new ReadView(reading, snapshot, false, this::fits);
             try {
                 List<Result> results = apply(view, true);
                 requireRights(); // The read may have waited, and has seen what was written meanwhile.
                 return () -> reader.results(results);
             } catch (ReadView.Stop stop) {
-                return !stop.needsTime // Then a value has grown meanwhile.
-                        ? () -> reading.pool.run(reader, () -> reserve(view.bytes()))
-                        : () -> Reading.guarded(
+                return switch (stop.need) {
+                    case MEMORY -> () -> reading.pool.run(reader, () -> reserve(bytesToTry(view)));
+                    case TIME ->
+                        () -> Reading.guarded(
                                 reader, () -> reading.whenTimeIsLogged(() -> reading.pool.run(reader, this::read)));
+                    case THREAD, SNAPSHOT -> {
+                        needsSnapshot = true;
+                        yield () -> reading.pool.run(reader, this::read);
+                    }
+                };
             }
         }
+    }
+
+    /** Returns the size for the next attempt. It is never so large that the reader refuses it. */
+    private long bytesToTry(ReadView stopped) {
+        long allowed = stopped.bytes();
+        long refused = (stopped.holdsReply() ? GROWTH * allowed : allowed) + 1;
+        for (long bytes = refused - 1; bytes > allowed; bytes = (allowed + refused) / 2) {
+            try {
+                memoryFor(bytes);
+                allowed = bytes;
+            } catch (ServiceException tooLarge) {
+                refused = bytes;
+            }
+        }
+        return allowed;
     }
 
     private boolean fits(long bytes) {

@@ -1,47 +1,90 @@
 package dev.varve.service;
 
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.collections.RowSource;
+import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.storage.Cursor;
-import dev.varve.storage.Entry;
+import dev.varve.commands.users.Right;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.KeyVersion;
-import dev.varve.storage.Lookup;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
-import dev.varve.storage.Store;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.Arrays;
+import java.util.SplittableRandom;
 import java.util.function.LongPredicate;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** The view of operations that only read: over a snapshot, or over the newest state. Not thread-safe. */
-final class ReadView implements KeyView {
+/**
+ * The view of operations that only read: over a snapshot, or over the newest state. Only the newest state can change
+ * between two reads, and it must not between a head and its rows. Not thread-safe.
+ */
+final class ReadView implements KeyView, ReadCosts {
+
+    /** The budget of a read on the thread of its request: about a millisecond, in reads from memory. */
+    private static final int QUICK_STEPS = 2000;
+
+    /** Copying so many bytes takes about as long as a step. */
+    private static final int STEP_BYTES = 256;
 
     /** What an answer takes for a value besides its bytes. */
     static final int VALUE_BYTES = 16;
 
-    /** Ends the operations, because they need what this view may not use. */
+    /** What the operations need, and this view may not use. */
+    enum Need {
+        /** A thread of the read pool, for the disk or for much work. */
+        THREAD,
+        /** More memory. */
+        MEMORY,
+        /** The decision of the log whether a key has expired. */
+        TIME,
+        /** A snapshot, since a write has come between the reads. */
+        SNAPSHOT
+    }
+
+    /** Ends the operations. */
     static final class Stop extends Error {
         private static final long serialVersionUID = 1L;
 
-        /** Whether a key may have expired, which the log must decide. Otherwise the disk or memory is needed. */
-        final boolean needsTime;
+        final Need need;
 
-        private Stop(boolean needsTime) {
+        private Stop(Need need) {
             super("the read has to wait", null, false, false);
-            this.needsTime = needsTime;
+            this.need = need;
         }
     }
 
-    private record Found(long revision, long deadlineMicros, byte @Nullable [] value) {}
-
     private final Reading reading;
     private final Caller caller;
-    private final @Nullable Snapshot snapshot;
+    private final StoredKeys keys;
+    private final boolean isSnapshot;
     private final boolean resident;
     private final LongPredicate fits;
-    private long bytes;
+
+    /** The store's revision before the first read. */
+    private final long revision;
+
+    private long valueBytes;
+    private long heldBytes;
+    private long stepsLeft = QUICK_STEPS;
+    private long diskNanos;
+    private long diskSinceNanos;
+    private @Nullable RandomGenerator random;
+
+    /** The key that was read last if it is a collection, since its type and its rows are asked for separately. */
+    private byte @Nullable [] headKey;
+
+    private @Nullable Stored head;
 
     /**
      * @param snapshot null to read the newest state
@@ -51,69 +94,190 @@ final class ReadView implements KeyView {
     ReadView(Reading reading, @Nullable Snapshot snapshot, boolean resident, LongPredicate fits) {
         this.reading = reading;
         this.caller = reading.caller.current();
-        this.snapshot = snapshot;
+        this.keys = snapshot == null ? reading.store.reader().newest() : StoredKeys.of(snapshot);
+        this.isSnapshot = snapshot != null;
         this.resident = resident;
         this.fits = fits;
+        this.revision = reading.store.revision();
     }
 
-    /** Returns the memory that the values need which were read so far. */
+    /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
     long bytes() {
-        return bytes;
+        return Math.max(valueBytes, heldBytes);
+    }
+
+    /** Returns whether all reads so far have seen one revision. */
+    boolean isConsistent() {
+        return isSnapshot || reading.store.revision() == revision;
     }
 
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
-        Found found = read(key, lengthMax >= 0);
+        Stored found = read(key, lengthMax);
         if (found == null) {
             return null;
         }
-        if (found.value == null || found.value.length > lengthMax) {
-            return StoredValue.withoutBytes(found.deadlineMicros);
+        Head collection = Head.of(found);
+        byte[] value = found.value();
+        if (collection != null) {
+            return StoredValue.withoutBytes(collection.type(), found.deadlineMicros());
+        } else if (value == null || value.length > lengthMax) {
+            return StoredValue.withoutBytes(found.deadlineMicros());
         }
-        bytes += VALUE_BYTES + found.value.length;
-        if (!fits.test(bytes)) {
-            throw new Stop(false);
-        }
-        return new StoredValue(found.value, found.deadlineMicros);
+        valueBytes += VALUE_BYTES + value.length;
+        requireMemory();
+        return new StoredValue(value, found.deadlineMicros());
     }
 
     @Override
     public long revision(byte[] key) {
-        Found found = read(key, false);
-        return found == null ? 0 : found.revision;
+        caller.require(Permission.READ, key);
+        Stored found = checked(keys.find(key, resident));
+        return found == null ? 0 : found.revision();
     }
 
-    private @Nullable Found read(byte[] key, boolean withValue) {
+    private @Nullable Stored read(byte[] key, int lengthMax) {
+        spend(1);
+        if (Arrays.equals(key, headKey)) {
+            return head;
+        }
         caller.require(Permission.READ, key);
-        Found found = snapshot == null ? newest(key, withValue) : inSnapshot(snapshot, key, withValue);
-        if (found != null && (snapshot == null || !reading.hasTime()) && reading.mayBeOverdue(found.deadlineMicros)) {
-            throw new Stop(true);
+        Stored found = checked(keys.key(key, lengthMax, resident));
+        if (found != null && found.isHead()) {
+            headKey = key;
+            head = found;
         }
         return found;
     }
 
-    private @Nullable Found newest(byte[] key, boolean withValue) {
-        Store store = reading.store;
-        if (!withValue) {
-            KeyVersion version =
-                    resident ? store.lookupKeyVersion(key).orElseThrow(() -> new Stop(false)) : store.keyVersion(key);
-            return version.revision() == 0 ? null : new Found(version.revision(), version.deadlineMicros(), null);
+    private @Nullable Stored checked(@Nullable Stored found) {
+        if (found != null && found.isCold()) {
+            throw new Stop(Need.THREAD);
+        } else if (found != null) {
+            requireTime(found.deadlineMicros());
         }
-        Lookup lookup = resident ? store.lookup(key) : store.find(key);
-        if (lookup.state() == Lookup.State.COLD) {
-            throw new Stop(false);
-        }
-        Entry entry = lookup.entry();
-        return entry == null ? null : new Found(entry.revision(), lookup.deadlineMicros(), entry.value());
+        return found;
     }
 
-    private @Nullable Found inSnapshot(Snapshot of, byte[] key, boolean withValue) {
-        KeyRange one = KeyRange.closed(key, key);
-        try (Cursor cursor = withValue ? of.range(one, Order.ASCENDING) : of.keys(one, Order.ASCENDING)) {
-            return cursor.next()
-                    ? new Found(cursor.revision(), cursor.deadlineMicros(), withValue ? cursor.value() : null)
-                    : null;
+    private void requireTime(long deadlineMicros) {
+        if ((!isSnapshot || !reading.hasTime()) && reading.mayBeOverdue(deadlineMicros)) {
+            throw new Stop(Need.TIME);
         }
+    }
+
+    @Override
+    public @Nullable Rows rows(byte[] key) {
+        Head found = Head.of(read(key, -1));
+        if (found == null) {
+            return null;
+        }
+        RowSource stored = new StoredRows(keys, this);
+        return KeyRows.open(
+                key,
+                found,
+                isSnapshot ? stored : ofOneRevision(stored),
+                Thresholds.DEFAULTS,
+                this,
+                KeyRows.Owner.READER);
+    }
+
+    /** Stops the operations before they see a row that is newer than its head. */
+    private RowSource ofOneRevision(RowSource newest) {
+        return new RowSource() {
+            @Override
+            public @Nullable Stored row(byte[] rowKey, boolean withValue) {
+                Stored row = newest.row(rowKey, withValue);
+                if (!isConsistent()) {
+                    throw new Stop(Need.SNAPSHOT);
+                }
+                return row;
+            }
+
+            @Override
+            public boolean scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+                needThread();
+                throw new Stop(Need.SNAPSHOT);
+            }
+        };
+    }
+
+    @Override
+    public void scanKeys(KeyRange range, KeyVisitor visitor) {
+        needThread();
+        try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false)) {
+            while (StoredRows.next(cursor, this)) {
+                spend(1);
+                if (caller.user().may(Right.Kind.READ, cursor.key())) {
+                    requireTime(cursor.deadlineMicros());
+                    if (!visitor.visit(cursor.key(), () -> Head.typeAt(cursor))) {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+
+    // ---- Limits ----
+
+    @Override
+    public void spend(int steps) {
+        spend(steps, 0);
+    }
+
+    @Override
+    public void spend(int steps, long bytes) {
+        stepsLeft -= steps + bytes / STEP_BYTES;
+        if (stepsLeft < 0) {
+            needThread();
+            reading.requireTime();
+            stepsLeft = QUICK_STEPS;
+        }
+    }
+
+    @Override
+    public void needThread() {
+        if (resident) {
+            throw new Stop(Need.THREAD);
+        }
+    }
+
+    @Override
+    public void beforeDisk() {
+        needThread();
+        diskSinceNanos = reading.served.nanos();
+    }
+
+    @Override
+    public void afterDisk() {
+        diskNanos += reading.served.nanos() - diskSinceNanos;
+    }
+
+    @Override
+    public long diskNanos() {
+        return diskNanos;
+    }
+
+    @Override
+    public void hold(long bytes) {
+        heldBytes = Math.max(0, heldBytes + Math.min(bytes, Integer.MAX_VALUE));
+        requireMemory();
+    }
+
+    private void requireMemory() {
+        if (!fits.test(bytes())) {
+            throw new Stop(Need.MEMORY);
+        }
+    }
+
+    /** Returns whether the operations build a reply, whose size nobody knows in advance. */
+    boolean holdsReply() {
+        return heldBytes > valueBytes;
+    }
+
+    @Override
+    public RandomGenerator random() {
+        random = random == null ? new SplittableRandom(reading.served.nanos()) : random;
+        return random;
     }
 
     @Override
@@ -137,7 +301,27 @@ final class ReadView implements KeyView {
     }
 
     @Override
-    public void deleteAll() {
+    public void setDeadline(byte[] key, long deadlineMicros) {
+        throw onlyReads();
+    }
+
+    @Override
+    public void copyKey(byte[] from, byte[] to) {
+        throw onlyReads();
+    }
+
+    @Override
+    public void deleteKeys(KeyRange range) {
+        throw onlyReads();
+    }
+
+    @Override
+    public Rows create(byte[] key, KeyType type) {
+        throw onlyReads();
+    }
+
+    @Override
+    public void publish(byte[] channel, byte[] message, boolean sharded) {
         throw onlyReads();
     }
 

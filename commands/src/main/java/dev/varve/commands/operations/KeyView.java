@@ -46,30 +46,24 @@ public interface KeyView {
     void delete(byte[] key);
 
     /** Changes only the deadline of a key that exists, of any type. A deadline that has passed deletes the key. */
-    default void setDeadline(byte[] key, long deadlineMicros) {
-        throw new UnsupportedOperationException();
-    }
+    void setDeadline(byte[] key, long deadlineMicros);
 
     /** Replaces a key by a copy of another one that exists, of any type and with its deadline. */
-    default void copyKey(byte[] from, byte[] to) {
-        throw new UnsupportedOperationException();
-    }
+    void copyKey(byte[] from, byte[] to);
 
     /** Deletes a range of keys. Unless the operation {@linkplain Operation#deletedRanges names} it, it runs twice. */
-    default void deleteKeys(KeyRange range) {
-        throw new UnsupportedOperationException();
-    }
+    void deleteKeys(KeyRange range);
 
     /** Deletes all keys. */
-    void deleteAll();
+    default void deleteAll() {
+        deleteKeys(KeyRange.all());
+    }
 
     /**
      * Visits the keys of a range that the sender may read, in ascending order. In a write these are the committed keys
      * with the command's own changes, and the command owns none of them. The visitor must not change keys.
      */
-    default void scanKeys(KeyRange range, KeyVisitor visitor) {
-        throw new UnsupportedOperationException();
-    }
+    void scanKeys(KeyRange range, KeyVisitor visitor);
 
     /** Receives keys. */
     @FunctionalInterface
@@ -90,25 +84,20 @@ public interface KeyView {
     }
 
     /** Returns the rows of a key, or null if it does not exist or holds a string. */
-    default @Nullable Rows rows(byte[] key) {
-        throw new UnsupportedOperationException();
-    }
+    @Nullable
+    Rows rows(byte[] key);
 
     /**
      * Replaces a key, whatever it holds, by an empty collection without a deadline. The former rows of the key can
      * still be read, but not changed.
      */
-    default Rows create(byte[] key, KeyType type) {
-        throw new UnsupportedOperationException();
-    }
+    Rows create(byte[] key, KeyType type);
 
     /** Adds a message for the subscribers of a channel to the write. */
-    default void publish(byte[] channel, byte[] message, boolean sharded) {
-        throw new UnsupportedOperationException();
-    }
+    void publish(byte[] channel, byte[] message, boolean sharded);
 
     /** Counts work that the view does not see. A step takes about as long as a read from memory. */
-    default void spend(int steps) {}
+    void spend(int steps);
 
     /**
      * Counts memory that the operation is about to keep, such as a reply or the members of a union. What is only
@@ -116,17 +105,13 @@ public interface KeyView {
      *
      * @param bytes added to the bytes of earlier calls; negative when the operation frees memory
      */
-    default void hold(long bytes) {}
+    void hold(long bytes);
 
     /** Returns for how long this run has waited for the disk so far. */
-    default long diskNanos() {
-        return 0;
-    }
+    long diskNanos();
 
     /** Returns a source of random numbers. A repeated run gets other numbers. */
-    default RandomGenerator random() {
-        throw new UnsupportedOperationException();
-    }
+    RandomGenerator random();
 
     /** Copies a value into an array of another length. This counts against the limits of the write. */
     byte[] copy(byte[] value, int length);

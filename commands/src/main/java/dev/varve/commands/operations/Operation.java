@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One step of a command, as a function of a {@link KeyView}. It touches nothing else, since it may be stopped and
- * applied again. The arrays are not copied, and nobody may modify them.
+ * applied again. An operation that needs the bytes of a key fails as {@link Failure#WRONG_TYPE} on a collection. The
+ * arrays are not copied, and nobody may modify them.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public interface Operation {
@@ -74,7 +75,8 @@ public interface Operation {
     /**
      * Reads a key. The number is its deadline in cluster time, 0 for none.
      *
-     * @param returnsValue if false, the result of a key that exists has an empty value
+     * @param returnsValue if false, the result of a key that exists has its type and an empty value. If true, the
+     *     key must not hold a collection
      */
     record Get(byte[] key, boolean returnsValue) implements OnKey {
 
@@ -106,7 +108,14 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = returnsValue ? view.get(key) : view.find(key);
-            return present == null ? Result.of(0) : new Result(null, present.deadlineMicros(), present.bytes());
+            if (present == null) {
+                return Result.of(0);
+            } else if (present.isString()) {
+                return new Result(null, present.deadlineMicros(), present.bytes());
+            }
+            return returnsValue
+                    ? Result.wrongType(present.type())
+                    : new Result(null, present.deadlineMicros(), new byte[0], present.type());
         }
     }
 
@@ -193,6 +202,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = returnsOld || only == Only.EQUAL ? view.get(key) : view.find(key);
+            if (present != null && !present.isString() && (returnsOld || only == Only.EQUAL)) {
+                return Result.wrongType(present.type());
+            }
             boolean holds = only.holds(present, expected);
             if (holds) {
                 view.put(key, value, expiry.deadline(present == null ? 0 : present.deadlineMicros(), view.times()));
@@ -241,6 +253,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key);
+            if (present != null && !present.isString()) {
+                return Result.wrongType(present.type());
+            }
             int length = present == null ? 0 : present.bytes().length;
             return WriteAt.write(view, key, present, length, suffix);
         }
@@ -259,6 +274,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key);
+            if (present != null && !present.isString()) {
+                return Result.wrongType(present.type());
+            }
             return bytes.length == 0
                     ? Result.of(present == null ? 0 : present.bytes().length)
                     : write(view, key, present, offset, bytes);
@@ -287,6 +305,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key, Numbers.LONG_CHARACTERS_MAX);
+            if (present != null && !present.isString()) {
+                return Result.wrongType(present.type());
+            }
             Long number = present == null ? Long.valueOf(0) : Numbers.parse(present.bytes());
             if (number == null) {
                 return Result.of(Failure.NOT_A_NUMBER);
@@ -307,6 +328,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key);
+            if (present != null && !present.isString()) {
+                return Result.wrongType(present.type());
+            }
             BigDecimal number = present == null ? BigDecimal.ZERO : Numbers.parseDecimal(present.bytes());
             if (number == null) {
                 return Result.of(Failure.NOT_A_DECIMAL);
@@ -321,7 +345,7 @@ public interface Operation {
     }
 
     /**
-     * Deletes a key. The number is 1 if it existed.
+     * Deletes a key. The number is 1 if it existed, and the result has its type.
      *
      * @param expected the key is deleted only if it has this value; null for any
      * @param returnsValue whether the result has the deleted value
@@ -341,11 +365,14 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = returnsValue || expected != null ? view.get(key) : view.find(key);
+            if (present != null && !present.isString() && (returnsValue || expected != null)) {
+                return Result.wrongType(present.type());
+            }
             if (present == null || (expected != null && !Arrays.equals(present.bytes(), expected))) {
                 return Result.of(false);
             }
             view.delete(key);
-            return new Result(null, 1, returnsValue ? present.bytes() : null);
+            return new Result(null, 1, returnsValue ? present.bytes() : null, present.type());
         }
     }
 
@@ -407,6 +434,9 @@ public interface Operation {
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key);
+            if (present != null && !present.isString() && expected != null) {
+                return Result.wrongType(present.type());
+            }
             if (present == null || (expected != null && !Arrays.equals(present.bytes(), expected))) {
                 return Result.of(false);
             }
@@ -415,13 +445,13 @@ public interface Operation {
             if (removesNone || !only.holds(present.deadlineMicros(), next)) {
                 return Result.of(false);
             }
-            view.put(key, present.bytes(), next);
+            view.setDeadline(key, next);
             return Result.of(true);
         }
     }
 
     /**
-     * Copies a key with its deadline. The number is 1 if it was copied.
+     * Copies a key of any type with its deadline. The number is 1 if it was copied.
      *
      * @param moves whether the first key is deleted. It must exist then
      * @param replaces whether an existing second key is replaced. Otherwise nothing is copied
@@ -453,7 +483,7 @@ public interface Operation {
                 return Result.of(false);
             }
             if (!Arrays.equals(from, to)) {
-                view.put(to, present.bytes(), present.deadlineMicros());
+                view.copyKey(from, to);
                 if (moves) {
                     view.delete(from);
                 }

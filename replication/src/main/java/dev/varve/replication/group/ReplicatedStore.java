@@ -114,6 +114,7 @@ public final class ReplicatedStore {
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
+        sequencer.sweeper().start();
         transport.onLargeMessage(sequencer::countCopy);
         transport.handle(MessageIds.TIME, time::asked);
         transport.handle(
@@ -264,6 +265,7 @@ public final class ReplicatedStore {
     /** Fails all waiting writes and reads, and every later one. */
     public void close() {
         sequencer.expiry().close();
+        sequencer.sweeper().close();
         router.close();
         rounds.close();
         leaseRounds.close();

@@ -24,6 +24,10 @@ final class SequencerMetrics {
                         "varve_expired_keys",
                         "Keys that this node has deleted at their deadline, as the leader.",
                         stats.expiry().expired()),
+                Snapshots.counter(
+                        "varve_swept_collections",
+                        "Replaced collections whose rows this node has deleted, as the leader.",
+                        stats.sweptCollections()),
                 Snapshots.gauge(
                         "varve_expiry_backlog_seconds",
                         "How long ago the earliest key expired that the leader has not deleted yet.",

@@ -1,0 +1,445 @@
+package dev.varve.commands.collections;
+
+import dev.varve.commands.collections.Head.Entry;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows;
+import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
+import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows of one collection, with the changes of one command. No other class knows both forms: a small collection
+ * lists its rows in the head, and a large one has them all in keyspace 2. A collection that has become large stays so.
+ */
+public final class KeyRows implements Rows {
+
+    /** The view that has opened a collection. */
+    public interface Owner {
+
+        /** Belongs to a collection that is only read. */
+        Owner READER = new Owner() {
+            @Override
+            public void beforeChange() {
+                throw new IllegalStateException("a collection is changed by an operation that only reads");
+            }
+
+            @Override
+            public void afterChange() {}
+        };
+
+        /** May refuse the change. */
+        void beforeChange();
+
+        /** May refuse the write, which has become larger. */
+        void afterChange();
+    }
+
+    /** Single deletes of a range may take so many bytes, which matters with long keys. */
+    private static final int SINGLE_DELETES_BYTES_MAX = 256 << 10;
+
+    private static final byte[] NOTHING = {};
+    private static final Comparator<Entry> BY_SUFFIX = Comparator.comparing(Entry::suffix, Arrays::compareUnsigned);
+
+    private final byte[] key;
+    private final KeyType type;
+    private final long generationNumber;
+    private final Thresholds thresholds;
+    private final ReadCosts costs;
+    private final Owner owner;
+
+    /** Whether this command has created the collection, so that no row is stored. */
+    private final boolean isNew;
+
+    /** The command's changes in keyspace 2. */
+    private final RowChanges changes = new RowChanges();
+
+    /** Keyspace 2 with these changes. */
+    private final RowSource source;
+
+    /** Created on demand, since most small collections have no row outside the head. */
+    private @Nullable Generation generation;
+
+    private long count;
+    private long sizeBytes;
+    private byte[] fields = NOTHING;
+
+    /** The rows in the order of insertion; null in the large form. */
+    private @Nullable List<Entry> listed;
+
+    /** The bytes that these rows take in the head. */
+    private int listedBytes;
+
+    private boolean hasGrown;
+    private boolean hasShrunk;
+
+    private KeyRows(
+            byte[] key,
+            KeyType type,
+            long generationNumber,
+            @Nullable RowSource below,
+            Thresholds thresholds,
+            ReadCosts costs,
+            Owner owner) {
+        this.key = key;
+        this.type = type;
+        this.generationNumber = generationNumber;
+        this.isNew = below == null;
+        this.source = changes.over(below == null ? RowSource.EMPTY : below, costs);
+        this.thresholds = thresholds;
+        this.costs = costs;
+        this.owner = owner;
+    }
+
+    /** Opens a collection that exists. */
+    public static KeyRows open(
+            byte[] key, Head head, RowSource below, Thresholds thresholds, ReadCosts costs, Owner owner) {
+        KeyRows rows = new KeyRows(key, head.type(), head.generation(), below, thresholds, costs, owner);
+        rows.count = head.count();
+        rows.sizeBytes = head.sizeBytes();
+        rows.fields = head.fields();
+        rows.listed = head.entries();
+        rows.listedBytes = head.length() - Head.length(rows.count, rows.sizeBytes, rows.fields);
+        costs.spend(1, head.length());
+        return rows;
+    }
+
+    /** Returns an empty collection. */
+    public static KeyRows create(
+            byte[] key, KeyType type, long generation, Thresholds thresholds, ReadCosts costs, Owner owner) {
+        KeyRows rows = new KeyRows(key, type, generation, null, thresholds, costs, owner);
+        rows.listed = new ArrayList<>();
+        rows.hasGrown = true;
+        return rows;
+    }
+
+    /**
+     * Opens a collection for reading, without limits. Its methods may wait for the disk.
+     *
+     * @param keys the snapshot from which the head was read
+     */
+    public static Rows reading(StoredKeys keys, byte[] key, Head head) {
+        return open(key, head, new StoredRows(keys, ReadCosts.FREE), Thresholds.DEFAULTS, ReadCosts.FREE, Owner.READER);
+    }
+
+    // ---- Reading ----
+
+    @Override
+    public KeyType type() {
+        return type;
+    }
+
+    @Override
+    public long count() {
+        return count;
+    }
+
+    @Override
+    public long sizeBytes() {
+        return sizeBytes;
+    }
+
+    @Override
+    public byte[] fields() {
+        return fields;
+    }
+
+    @Override
+    public boolean isSmall() {
+        return listed != null;
+    }
+
+    @Override
+    public byte @Nullable [] get(byte[] suffix) {
+        costs.spend(1, 0);
+        if (listed == null) {
+            return read(suffix);
+        }
+        int index = indexOf(listed, suffix);
+        return index < 0 ? null : value(listed.get(index));
+    }
+
+    @Override
+    public int length(byte[] suffix) {
+        costs.spend(1, 0);
+        if (listed == null) {
+            Stored row = source.row(generation().rowKey(suffix), false);
+            return row == null ? -1 : row.length();
+        }
+        int index = indexOf(listed, suffix);
+        return index < 0 ? -1 : listed.get(index).length();
+    }
+
+    private static int indexOf(List<Entry> entries, byte[] suffix) {
+        for (int i = 0; i < entries.size(); i++) {
+            if (Arrays.equals(entries.get(i).suffix(), suffix)) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    private byte @Nullable [] read(byte[] suffix) {
+        Stored row = source.row(generation().rowKey(suffix), true);
+        costs.spend(0, row == null ? 0 : row.length());
+        return row == null ? null : row.value();
+    }
+
+    private byte[] value(Entry entry) {
+        byte[] value = entry.value() != null ? entry.value() : read(entry.suffix());
+        if (value == null) {
+            throw new StoreException(
+                    StoreException.Kind.CORRUPTION, "the head of a " + type.text() + " lists a row that is missing");
+        }
+        return value;
+    }
+
+    @Override
+    public void scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+        if (listed != null) {
+            List<Entry> within = new ArrayList<>();
+            for (Entry entry : listed) {
+                if (Arrays.compareUnsigned(from, entry.suffix()) <= 0
+                        && Arrays.compareUnsigned(entry.suffix(), to) < 0) {
+                    within.add(entry);
+                }
+            }
+            within.sort(BY_SUFFIX);
+            visit(descending ? within.reversed() : within, visitor);
+        } else if (Arrays.compareUnsigned(from, to) < 0) {
+            visit(generation().rowKey(from), generation().rowKey(to), descending, visitor);
+        }
+    }
+
+    @Override
+    public void forEach(Visitor visitor) {
+        if (listed != null) {
+            visit(listed, visitor);
+        } else {
+            visit(generation().start(), generation().end(), false, visitor);
+        }
+    }
+
+    private void visit(List<Entry> entries, Visitor visitor) {
+        costs.spend(1, listedBytes);
+        for (Entry entry : entries) {
+            if (!visitor.visit(new Visited(entry.suffix(), entry.length(), () -> value(entry)))) {
+                return;
+            }
+        }
+    }
+
+    private void visit(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+        if (count > 0) {
+            source.scan(from, to, descending, (rowKey, length, value) -> {
+                costs.spend(1, 0);
+                return visitor.visit(new Visited(generation().suffix(rowKey), length, () -> {
+                    costs.spend(0, length);
+                    return length == 0 ? NOTHING : value.get();
+                }));
+            });
+        }
+    }
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Visited(byte[] suffix, int length, Supplier<byte[]> reader) implements Row {
+        @Override
+        public byte[] value() {
+            return reader.get();
+        }
+    }
+
+    private Generation generation() {
+        if (generation == null) {
+            generation = new Generation(key, generationNumber);
+        }
+        return generation;
+    }
+
+    // ---- Changing ----
+
+    @Override
+    public void setFields(byte[] changed) {
+        owner.beforeChange();
+        fields = changed;
+        afterChange();
+    }
+
+    @Override
+    public boolean put(byte[] suffix, byte[] value) {
+        int formerLength = length(suffix);
+        set(suffix, value, formerLength);
+        return formerLength < 0;
+    }
+
+    @Override
+    public void add(byte[] suffix, byte[] value) {
+        assert listed == null || indexOf(listed, suffix) < 0 : "a row is added that exists";
+        set(suffix, value, -1);
+    }
+
+    /** @param formerLength -1 if the row does not exist */
+    private void set(byte[] suffix, byte[] value, int formerLength) {
+        owner.beforeChange();
+        costs.spend(1, (long) suffix.length + value.length);
+        boolean existed = formerLength >= 0;
+        count += existed ? 0 : 1;
+        sizeBytes += value.length + (existed ? -formerLength : (long) suffix.length);
+        hasGrown |= value.length > formerLength;
+        if (listed == null) {
+            changes.put(generation().rowKey(suffix), value, existed);
+        } else {
+            list(listed, existed ? indexOf(listed, suffix) : -1, suffix, value);
+        }
+        afterChange();
+    }
+
+    /** Sets a row of the small form. A row that is replaced keeps its place. */
+    private void list(List<Entry> entries, int index, byte[] suffix, byte[] value) {
+        Entry entry = new Entry(suffix, value.length, value.length <= thresholds.listedValueBytesMax() ? value : null);
+        Entry former = null;
+        if (index < 0) {
+            entries.add(entry);
+        } else {
+            former = entries.set(index, entry);
+        }
+        listedBytes += entry.sizeBytes() - (former == null ? 0 : former.sizeBytes());
+        boolean wasOutside = former != null && former.value() == null;
+        if (entry.value() == null) {
+            changes.put(generation().rowKey(suffix), value, wasOutside);
+        } else if (wasOutside) {
+            changes.delete(generation().rowKey(suffix));
+        }
+    }
+
+    @Override
+    public boolean delete(byte[] suffix) {
+        int length = length(suffix);
+        if (length >= 0) {
+            remove(suffix, length);
+        }
+        return length >= 0;
+    }
+
+    @Override
+    public void remove(byte[] suffix, int length) {
+        owner.beforeChange();
+        costs.spend(1, suffix.length);
+        Entry former = listed == null ? null : listed.remove(indexOf(listed, suffix));
+        assert former == null || former.length() == length : "a row is removed with a wrong length";
+        listedBytes -= former == null ? 0 : former.sizeBytes();
+        if (former == null || former.value() == null) {
+            changes.delete(generation().rowKey(suffix));
+        }
+        removed(1, (long) suffix.length + length);
+    }
+
+    @Override
+    public long deleteRange(byte[] from, byte[] to) {
+        Doomed doomed = new Doomed();
+        scan(from, to, false, doomed);
+        if (doomed.rows.size() == doomed.count) {
+            doomed.rows.forEach(row -> remove(row.suffix(), row.length()));
+        } else {
+            owner.beforeChange();
+            if (isNew) {
+                changes.discard(generation().rowKey(from), generation().rowKey(to));
+            } else {
+                changes.deleteRange(generation().rowKey(from), generation().rowKey(to));
+            }
+            removed(doomed.count, doomed.sizeBytes);
+        }
+        return doomed.count;
+    }
+
+    /** Counts the rows of a range, and keeps them as long as single deletes are the better way. */
+    private final class Doomed implements Visitor {
+        final List<Entry> rows = new ArrayList<>();
+        long count;
+        long sizeBytes;
+        private long keyBytes;
+
+        @Override
+        public boolean visit(Row row) {
+            count++;
+            sizeBytes += (long) row.suffix().length + row.length();
+            keyBytes += (long) key.length + row.suffix().length;
+            if (listed != null || (count <= thresholds.singleDeletesMax() && keyBytes <= SINGLE_DELETES_BYTES_MAX)) {
+                rows.add(new Entry(row.suffix(), row.length(), null));
+            }
+            return true;
+        }
+    }
+
+    private void removed(long rows, long bytes) {
+        count -= rows;
+        sizeBytes -= bytes;
+        hasShrunk = true;
+        afterChange();
+    }
+
+    private void afterChange() {
+        List<Entry> entries = listed;
+        if (entries != null && (count > thresholds.smallRowsMax() || headBytes() > thresholds.smallHeadBytesMax())) {
+            for (Entry entry : entries) {
+                if (entry.value() != null) {
+                    changes.put(generation().rowKey(entry.suffix()), entry.value(), false);
+                }
+            }
+            listed = null;
+            listedBytes = 0;
+        }
+        owner.afterChange();
+    }
+
+    private int headBytes() {
+        return Head.length(count, sizeBytes, fields) + listedBytes;
+    }
+
+    // ---- For the view ----
+
+    /** Returns false if the last row is deleted, and the key with it. Only a stream may be empty. */
+    public boolean exists() {
+        return count > 0 || type == KeyType.STREAM;
+    }
+
+    /** Returns whether the command has created the collection, added a row, or made a row longer. */
+    public boolean hasGrown() {
+        return hasGrown;
+    }
+
+    /** Returns whether the command has deleted a row. */
+    public boolean hasShrunk() {
+        return hasShrunk;
+    }
+
+    /** Returns the bytes that the head and the changed rows take in the write. */
+    public long writeBytes() {
+        return key.length + headBytes() + changes.sizeBytes();
+    }
+
+    /** Returns the stored value of the key. */
+    public byte[] head() {
+        return Head.encode(type, generationNumber, count, sizeBytes, fields, listed);
+    }
+
+    RowChanges changes() {
+        return changes;
+    }
+
+    /** Adds the changed rows to a write. Returns them, or null if there are none. */
+    public @Nullable RowChanges addRowsTo(WriteBatch batch) {
+        if (changes.isEmpty()) {
+            return null;
+        }
+        changes.addTo(CollectionChanges.of(batch));
+        return changes;
+    }
+}

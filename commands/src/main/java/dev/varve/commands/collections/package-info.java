@@ -1,0 +1,23 @@
+/**
+ * The layout of hashes, sets, lists, sorted sets and streams in the store: {@code docs/formats/collections.md}.
+ *
+ * <p>A collection is a {@link dev.varve.commands.collections.Head} under its key, and one row for each member.
+ * {@link dev.varve.commands.collections.KeyRows} is the one implementation of
+ * {@link dev.varve.commands.operations.Rows}, for writes and for reads. It reads through a
+ * {@link dev.varve.commands.collections.RowSource}: the stored rows, covered by the
+ * {@link dev.varve.commands.collections.RowChanges} of pending writes and of its own command.
+ *
+ * <pre>{@code
+ * StoredKeys keys = StoredKeys.of(snapshot);
+ * Head head = Head.of(keys.key(key, -1, false));
+ * if (head != null) {
+ *     KeyRows.reading(keys, key, head).forEach(row -> print(row.suffix(), row.value()));
+ * }
+ * }</pre>
+ *
+ * <p>A head is immutable. All other objects are used by one thread at a time.
+ */
+@NullMarked
+package dev.varve.commands.collections;
+
+import org.jspecify.annotations.NullMarked;

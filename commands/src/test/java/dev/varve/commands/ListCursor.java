@@ -1,0 +1,82 @@
+package dev.varve.commands;
+
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** A cursor over a copy of some entries, which later writes do not change. */
+final class ListCursor implements StoredCursor {
+
+    private final Iterator<Map.Entry<byte[], Stored>> entries;
+    private final Runnable whileReading;
+    private Map.@Nullable Entry<byte[], Stored> current;
+
+    /** @param whileReading runs before each step */
+    ListCursor(List<Map.Entry<byte[], Stored>> entries, Runnable whileReading) {
+        this.entries = entries.iterator();
+        this.whileReading = whileReading;
+    }
+
+    @Override
+    public boolean next() {
+        whileReading.run();
+        current = entries.hasNext() ? entries.next() : null;
+        return current != null;
+    }
+
+    private Stored stored() {
+        return Objects.requireNonNull(current).getValue();
+    }
+
+    @Override
+    public byte[] key() {
+        return Objects.requireNonNull(current).getKey();
+    }
+
+    @Override
+    public byte[] value() {
+        return Objects.requireNonNull(stored().value());
+    }
+
+    @Override
+    public boolean isHead() {
+        return stored().isHead();
+    }
+
+    @Override
+    public int valueLength() {
+        return stored().length();
+    }
+
+    @Override
+    public long revision() {
+        return stored().revision();
+    }
+
+    @Override
+    public long deadlineMicros() {
+        return stored().deadlineMicros();
+    }
+
+    @Override
+    public int longValueAhead() {
+        return 0;
+    }
+
+    @Override
+    public long snapshotRevision() {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public boolean hasBuffered() {
+        return false;
+    }
+
+    @Override
+    public void close() {}
+}
