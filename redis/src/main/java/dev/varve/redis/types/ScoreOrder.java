@@ -75,7 +75,9 @@ final class ScoreOrder {
             return;
         }
         if (lowestGone) {
-            lowest = size() == 1 && !highestGone ? highest : first(lowest, ScoreKeys.successor(highest), false);
+            lowest = size() == 1 && !highestGone
+                    ? highest
+                    : first(ScoreKeys.successor(lowest), ScoreKeys.successor(highest), false);
         }
         if (highestGone) {
             highest = size() == 1 ? lowest : first(lowest, highest, true);
@@ -116,7 +118,7 @@ final class ScoreOrder {
     /** Returns the suffix of a border. For a long name, the span then has all names with the same beginning. */
     private static byte[] suffix(double score, Range.Border border, End end) {
         byte[] name = border.name();
-        if (Names.isLong(name)) {
+        if (Names.isLong(name) && border.side() != Range.Side.ABOVE_ALL) {
             int length = end == End.FIRST ? Names.SHORT_BYTES_MAX : 2 * Names.SHORT_BYTES_MAX;
             byte[] widest = Arrays.copyOf(name, length);
             Arrays.fill(widest, Names.SHORT_BYTES_MAX, length, (byte) 0xff);

@@ -92,6 +92,11 @@ final class FamilyComparison {
         if (command == null || !command.accepts(words.size())) {
             return mode != Mode.MULTI; // It would discard the whole transaction.
         }
+        if (mode == Mode.PLAIN
+                && command.has(RedisCommand.Flag.BLOCKING)
+                && command.name().startsWith("b")) {
+            return false; // A blocking pop could wait for ever.
+        }
         if (mode == Mode.MULTI && command.arity() == -2 && command.keys().first() == 2 && !hasSubcommand(words)) {
             return false;
         }

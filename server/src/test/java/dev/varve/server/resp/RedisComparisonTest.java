@@ -62,6 +62,11 @@ class RedisComparisonTest {
         families.put("streams", RandomStreams::new);
         families.put("bits", RandomBits::new);
         families.put("hyperloglogs", RandomHyperLogLogs::new);
+        families.put("hashes", RandomHashes::new);
+        families.put("sets", RandomSets::new);
+        families.put("lists", RandomLists::new);
+        families.put("sortedsets", RandomSortedSets::new);
+        families.put("sorts", RandomSorts::new);
         return families;
     }
 

@@ -1,0 +1,202 @@
+package dev.varve.redis.types;
+
+import static dev.varve.redis.types.CountingRows.bytes;
+import static dev.varve.redis.types.CountingRows.text;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.redis.types.Range.Border;
+import dev.varve.redis.types.Range.Side;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+
+class SortedSetTest {
+
+    private static final double[] SCORES = {
+        0,
+        -0.0,
+        1,
+        -1,
+        2.5,
+        -2.5,
+        Double.MIN_VALUE,
+        -Double.MAX_VALUE,
+        Double.POSITIVE_INFINITY,
+        Double.NEGATIVE_INFINITY
+    };
+
+    private final CountingRows rows = new CountingRows(KeyType.ZSET, false);
+    private final SortedSet set = new SortedSet(rows);
+    private final Map<String, Double> model = new HashMap<>();
+    private final Random random = new Random(1);
+
+    @Test
+    void randomChangesAgreeWithAJavaMap() {
+        for (int step = 0; step < 8000; step++) {
+            boolean equalScores = step / 500 % 2 == 0;
+            boolean grows = step / 50 % 2 == 0;
+            String name = name();
+            assertThat(set.score(bytes(name))).isEqualTo(model.get(name));
+            if (model.isEmpty() || random.nextInt(5) < (grows ? 4 : 1)) {
+                double score = equalScores ? 1 : score();
+                set.put(bytes(name), model.put(name, score + 0.0), score);
+            } else {
+                readOrRemove(name);
+            }
+            List<String> ordered = ordered();
+            assertThat(names(set::forEach)).as("step %d", step).isEqualTo(ordered);
+            assertThat(rows.count()).isEqualTo(2L * model.size());
+            if (model.containsKey(name)) {
+                assertThat(set.rank(bytes(name), scoreOf(name))).isEqualTo(ordered.indexOf(name));
+            }
+        }
+    }
+
+    private void readOrRemove(String name) {
+        End from = random.nextBoolean() ? End.FIRST : End.LAST;
+        List<String> ordered = from == End.FIRST ? ordered() : ordered().reversed();
+        int rank = random.nextInt(model.size());
+        int count = random.nextInt(Math.min(4, model.size() - rank + 1));
+        Range range = random.nextBoolean()
+                ? new Range.Scores(score(), random.nextBoolean(), score(), random.nextBoolean())
+                : new Range.Lexical(border(), border());
+        List<String> inRange =
+                ordered.stream().filter(member -> contains(range, member)).toList();
+        assertThat(set.count(range)).isEqualTo(inRange.size());
+        assertThat(names(visitor -> set.visit(range, from, rank % 3, count, visitor)))
+                .isEqualTo(inRange.stream().skip(rank % 3).limit(count).toList());
+        assertThat(names(visitor -> set.visit(from, rank, count, visitor)))
+                .isEqualTo(ordered.subList(rank, rank + count));
+        switch (random.nextInt(4)) {
+            case 0 -> {
+                assertThat(set.remove(range)).isEqualTo(inRange.size());
+                inRange.forEach(model::remove);
+            }
+            case 1 -> {
+                set.remove(from, rank, count);
+                ordered.subList(rank, rank + count).forEach(model::remove);
+            }
+            default -> assertThat(set.remove(bytes(name))).isEqualTo(model.remove(name) != null);
+        }
+    }
+
+    @Test
+    void aQueueNeverPassesTheTombstonesOfEarlierPops() {
+        fill(10);
+        for (int job = 10; job < 3000; job++) {
+            set.put(bytes("" + job), null, job);
+            set.remove(End.FIRST, 0, 1);
+        }
+        assertThat(rows.scannedTombstones).isZero();
+        assertThat(rows.scannedRows).isEqualTo(2990);
+    }
+
+    @Test
+    void theHeadAnswersForTheEndsAndForRangesOutsideThem() {
+        fill(100);
+        assertThat(names(visitor -> set.visit(End.LAST, 0, 1, visitor))).containsExactly("99");
+        assertThat(names(visitor -> set.visit(Range.ALL, End.FIRST, 0, 1, visitor)))
+                .containsExactly("0");
+        assertThat(set.count(new Range.Scores(-9, false, 0, true))).isZero();
+        assertThat(set.count(Range.ALL)).isEqualTo(100);
+        assertThat(rows.scans + rows.pointReads).isZero();
+    }
+
+    @Test
+    void ranksAreCountedFromTheNearerEndEvenIfTheScoresSuggestTheOther() {
+        fill(5000);
+        set.put(bytes("far"), null, 1e9);
+        for (int member : new int[] {3, 511, 512, 513, 2500, 4872, 4873, 4990}) {
+            rows.resetCounts();
+            assertThat(set.rank(bytes("" + member), member)).isEqualTo(member);
+            assertThat(rows.scannedRows).isLessThanOrEqualTo(512 + 10L * Math.min(member, 5000 - member));
+        }
+        rows.resetCounts();
+        assertThat(names(visitor -> set.visit(End.FIRST, 4997, 2, visitor))).containsExactly("4997", "4998");
+        assertThat(rows.scannedRows).isLessThan(10);
+    }
+
+    @Test
+    void aRemovalOfManyMembersKeepsTheEndsExact() {
+        fill(5000);
+        assertThat(set.remove(new Range.Scores(0, false, 2048, true))).isEqualTo(2048);
+        set.remove(End.LAST, 0, 2950);
+        rows.resetCounts();
+        assertThat(names(set::forEach)).containsExactly("2048", "2049");
+        assertThat(rows.scannedTombstones).isZero();
+    }
+
+    @Test
+    void theBytesAreThoseOfTheFormat() {
+        set.put(bytes("123456789"), null, 1);
+        set.put(bytes("a"), null, -2);
+        assertThat(rows.get(HexFormat.of().parseHex("01e3069283313233343536373839")))
+                .asHexString()
+                .isEqualTo("3FF0000000000000");
+        String lowest = "023FFFFFFFFFFFFFFF61";
+        assertThat(rows.get(HexFormat.of().parseHex(lowest))).isEmpty();
+        assertThat(rows.fields()).asHexString().isEqualTo("000A" + lowest + "02BFF0000000000000313233343536373839");
+    }
+
+    private void fill(int members) {
+        for (int i = 0; i < members; i++) {
+            set.put(bytes("" + i), null, i);
+        }
+        rows.resetCounts();
+    }
+
+    private String name() {
+        return "n".repeat(random.nextBoolean() ? 0 : random.nextInt(255, 257))
+                + "\0a\u00ff".substring(random.nextInt(4))
+                + "b".repeat(random.nextInt(3));
+    }
+
+    private double score() {
+        return SCORES[random.nextInt(SCORES.length)];
+    }
+
+    private Border border() {
+        return new Border(List.of(Side.values()).get(random.nextInt(3)), bytes(name()));
+    }
+
+    private double scoreOf(String name) {
+        return model.getOrDefault(name, Double.NaN);
+    }
+
+    private boolean contains(Range range, String name) {
+        double score = scoreOf(name);
+        return switch (range) {
+            case Range.Scores(double min, boolean minExcluded, double max, boolean maxExcluded) ->
+                (minExcluded ? score > min : score >= min) && (maxExcluded ? score < max : score <= max);
+            case Range.Lexical(Border min, Border max) -> isAbove(name, min) && !isAbove(name, max);
+        };
+    }
+
+    private static boolean isAbove(String name, Border border) {
+        int order = name.compareTo(text(border.name()));
+        return border.side() != Side.ABOVE_ALL && (order > 0 || (order == 0 && border.side() == Side.BELOW_NAME));
+    }
+
+    private List<String> ordered() {
+        Map<String, String> shortened = new HashMap<>();
+        return model.keySet().stream()
+                .sorted(Comparator.comparingDouble(this::scoreOf)
+                        .thenComparing(
+                                name -> shortened.computeIfAbsent(name, _ -> text(Names.shortened(bytes(name))))))
+                .toList();
+    }
+
+    private List<String> names(Consumer<Visitor> reader) {
+        List<String> names = new ArrayList<>();
+        reader.accept(row -> names.add(text(set.name(row))));
+        return names;
+    }
+}
