@@ -114,7 +114,7 @@ class RespListenerTest {
     }
 
     @Test
-    void setsThatArriveTogetherAreOneWrite() throws Exception {
+    void commandsThatArriveTogetherAreOneWrite() throws Exception {
         client.sendAll(List.of(
                 List.of("SET", "a", "1"),
                 List.of("SET", "b", "2"),
@@ -129,7 +129,7 @@ class RespListenerTest {
         assertThat(client.reply()).startsWith("-ERR ");
         assertThat(List.of(client.reply(), client.reply(), client.reply(), client.reply()))
                 .containsExactly("+OK", ":4", "+OK", "$1 4");
-        assertThat(revision("b")).isEqualTo(revision("c")).isNotEqualTo(revision("d"));
+        assertThat(revision("b")).isEqualTo(revision("c")).isEqualTo(revision("d"));
     }
 
     @Test
