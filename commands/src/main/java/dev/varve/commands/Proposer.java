@@ -37,4 +37,9 @@ public interface Proposer {
      *     limit
      */
     PreparedWrite prepare(WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback);
+
+    /** Returns whether the disks of other nodes are so full that only writes which free space are taken. */
+    default boolean othersLackSpace() {
+        return false;
+    }
 }

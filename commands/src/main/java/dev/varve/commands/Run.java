@@ -257,7 +257,9 @@ final class Run {
         return note.replying(
                 id,
                 results,
-                state.lacksSpace() ? RequestRecord.RESULT_BYTES_WITHOUT_SPACE_MAX : RequestRecord.RESULT_BYTES_MAX);
+                state.lacksSpace() || proposer.othersLackSpace()
+                        ? RequestRecord.RESULT_BYTES_WITHOUT_SPACE_MAX
+                        : RequestRecord.RESULT_BYTES_MAX);
     }
 
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {

@@ -129,6 +129,11 @@ public final class RaftProposer implements Proposer {
 
         /** Releases the log space of admitted writes that have ended, with or without success. */
         void ended(long logBytes);
+
+        /** See {@link Proposer#othersLackSpace}. */
+        default boolean lacksSpace() {
+            return false;
+        }
     }
 
     private static final class Write {
@@ -386,5 +391,10 @@ public final class RaftProposer implements Proposer {
             }
             next.report();
         }
+    }
+
+    @Override
+    public boolean othersLackSpace() {
+        return admission.lacksSpace();
     }
 }

@@ -190,6 +190,11 @@ public final class LogSpace implements RaftProposer.Admission {
     }
 
     @Override
+    public boolean lacksSpace() {
+        return admitted.get() > limit || !full.forLeader().isEmpty();
+    }
+
+    @Override
     public void ended(long logBytes) {
         ended.addAndGet(logBytes);
     }

@@ -43,7 +43,8 @@ final class CommandTable {
                 "command -1 0 0 0 slow,connection loading,stale count:2,docs:-2,info:-2,getkeys:-3",
                 ServerCommands::command);
         plan("config -2 0 0 0 slow - get:-3,set:-4", ServerCommands::config);
-        plan("info -1 0 0 0 slow,dangerous loading,stale", ServerCommands::info);
+        add(RespCommand.of(
+                "info -1 0 0 0 slow,dangerous loading,stale", ServerCommands::info, ServerCommands::infoInTransaction));
         fixed("time 1 0 0 0 fast loading,stale,fast", GeneralCommands::time);
         plan("role 1 0 0 0 admin,fast,dangerous noscript,loading,stale,fast", ServerCommands::role);
         add(RespCommand.of(

@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.redis.CommandException;
 import dev.varve.service.ServiceException;
 
 /**
@@ -31,6 +32,7 @@ final class Errors {
             case BLOCKED, WRITE_FAILED -> ErrorCode.STORE_BLOCKED;
             case TOO_LARGE -> ErrorCode.TOO_LARGE;
             case READ_FAILED -> ErrorCode.READ_FAILED;
+            case WRONG_TYPE -> ErrorCode.WRONG_TYPE;
             case DEFECT -> ErrorCode.INTERNAL;
             default -> ErrorCode.INVALID_ARGUMENT;
         };
@@ -45,6 +47,7 @@ final class Errors {
             case UNAUTHENTICATED -> "NOAUTH Authentication required.";
             case NOT_ALLOWED -> "NOPERM " + problem.detail();
             case OUTCOME_UNKNOWN -> "UNKNOWN " + problem.detail();
+            case WRONG_TYPE -> CommandException.wrongType().reply();
             case DISK_FULL -> "OOM " + problem.detail();
             case CORRUPTION -> "ERR corruption: " + problem.detail();
             default -> (problem.code().retryLater() ? "LOADING " : "ERR ") + problem.detail();

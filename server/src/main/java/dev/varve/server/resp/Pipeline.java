@@ -29,6 +29,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     /** Replies to several commands need no reserved memory up to this size. A writable socket takes as much. */
     private static final int FREE_BYTES = 128 << 10;
 
+    private static final Problem LOST_READ = new Problem(
+            ErrorCode.NOT_READY, "the read was sent with a write whose outcome is unknown. Send it again", "");
+
     final RespConnection connection;
     final List<PipedCommand> commands;
     long deadlineNanos;
@@ -163,7 +166,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         boolean unknown = problem.code() == ErrorCode.OUTCOME_UNKNOWN;
         close();
         for (PipedCommand command : commands) {
-            command.end(unknown && command.onlyReads ? Refusals.deadlineExceeded() : problem);
+            command.end(unknown && command.onlyReads ? LOST_READ : problem);
         }
         connection.plans().answered(!unknown && !problem.code().retryLater());
     }

@@ -46,6 +46,7 @@ final class RespConnection extends Connection {
 
     private @Nullable RespCommand lastCommand;
     private @Nullable PendingRead reading;
+    private boolean awaitsAnswers;
 
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
@@ -118,6 +119,11 @@ final class RespConnection extends Connection {
     public void channelRead(ChannelHandlerContext context, Object message) {
         super.channelRead(context, message);
         reader.take((ByteBuf) message);
+    }
+
+    /** Lets no further command begin before the current one is answered. */
+    void awaitAnswers() {
+        awaitsAnswers = true;
     }
 
     /** Creates the request of a command whose name is not known yet. */
@@ -346,7 +352,8 @@ final class RespConnection extends Connection {
 
     @Override
     protected int unansweredMax() {
-        return 2 * Pipeline.COMMANDS_MAX; // The next pipeline gathers while one is in flight.
+        awaitsAnswers &= !allAnswered();
+        return awaitsAnswers ? 1 : 2 * Pipeline.COMMANDS_MAX; // The next pipeline gathers while one is in flight.
     }
 
     @Override

@@ -28,8 +28,21 @@ final class ServerCommands {
 
     // ---- INFO ----
 
-    static Plan info(RespConnection connection, Arguments arguments) {
+    static void info(RespConnection connection, Request request, Arguments arguments) {
+        if (isAsked("Keyspace", arguments)) {
+            KeyspaceInfo.answer(connection, request, keyspace -> info(connection, arguments, keyspace));
+        } else {
+            connection.plans().run(request, info(connection, arguments, ""));
+        }
+    }
+
+    static Plan infoInTransaction(RespConnection connection, Arguments arguments) {
+        return info(connection, arguments, KeyspaceInfo.ofStore(connection));
+    }
+
+    private static Plan info(RespConnection connection, Arguments arguments, String keyspace) {
         Map<String, String> sections = sections(connection);
+        sections.put("Keyspace", keyspace);
         StringBuilder text = new StringBuilder();
         sections.forEach((name, lines) -> {
             if (isAsked(name, arguments)) {
@@ -70,18 +83,16 @@ final class ServerCommands {
         sections.put("Stats", "");
         sections.put("Replication", lines("role:master"));
         sections.put("Cluster", lines("cluster_enabled:0"));
-        sections.put("Keyspace", "");
         if (caller.has(Permission.MONITOR)) {
-            figures(connection, caller).forEach((name, lines) -> sections.merge(name, lines, String::concat));
+            figures(connection).forEach((name, lines) -> sections.merge(name, lines, String::concat));
         }
         return sections;
     }
 
     /** Returns the lines that need the right to monitor, by their sections. */
-    private static Map<String, String> figures(RespConnection connection, Caller caller) {
+    private static Map<String, String> figures(RespConnection connection) {
         RespServer server = connection.server();
         Runtime memory = Runtime.getRuntime();
-        long keys = server.keys().keysAtMost(caller);
         return Map.of(
                 "Server",
                         lines(
@@ -97,12 +108,7 @@ final class ServerCommands {
                                 "total_connections_received:" + server.connectionsReceived(),
                                 "total_commands_processed:" + server.requestsAnswered(),
                                 "expired_keys:" + server.keys().expiredKeys()),
-                "Replication", lines("connected_slaves:" + server.reachedMembers()),
-                "Keyspace",
-                        keys == 0
-                                ? ""
-                                : lines("db0:keys=" + keys + ",expires="
-                                        + server.keys().keysWithDeadline() + ",avg_ttl=0"));
+                "Replication", lines("connected_slaves:" + server.reachedMembers()));
     }
 
     private static String lines(String... lines) {

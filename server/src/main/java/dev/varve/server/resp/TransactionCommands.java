@@ -5,6 +5,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;
@@ -94,6 +95,7 @@ final class TransactionCommands {
             connection.answer(request, ReplyWriter::nilArray);
             return;
         }
+        Database before = connection.database();
         List<Task> plans = new ArrayList<>();
         contents.commands().forEach(queued -> plans.add(plan(connection, queued)));
         // Without an operation, nobody would check the watched keys.
@@ -101,12 +103,29 @@ final class TransactionCommands {
                 .limit(1)
                 .<Operation>map(Operation.Get::withoutValue)
                 .toList();
-        Task all = Task.all(plans);
+        Task all = watched.isEmpty() ? Task.all(plans) : selecting(connection, before, Task.all(plans));
         Task checked = form -> {
             Plan plan = all.plan(form);
             return plan.operations().isEmpty() ? new Plan(checks, plan.reply()) : plan;
         };
         connection.plans().run(request, checked, watched);
+    }
+
+    /** Lets the {@code SELECT} of a transaction take effect only if the watched keys are unchanged. */
+    private static Task selecting(RespConnection connection, Database before, Task task) {
+        Database after = connection.database();
+        if (after.equals(before)) {
+            return task;
+        }
+        connection.session().select(before);
+        connection.awaitAnswers();
+        return form -> {
+            Plan plan = task.plan(form);
+            return new Plan(plan.operations(), (results, times, out) -> {
+                connection.session().select(after);
+                plan.reply().write(results, times, out);
+            });
+        };
     }
 
     /** Translates a command. One that is refused gets its error in the reply, and the others take effect. */

@@ -108,6 +108,7 @@ final class RandomCommands {
             // Keys
             "DEL k|DEL k k k|DEL d|UNLINK k k|EXISTS k k k|TOUCH k k|TYPE k",
             "RENAME k k|RENAMENX k k|COPY k k|COPY k k REPLACE|COPY k k DB 0|COPY k k DB 0 REPLACE|COPY k k FOO",
+            "MOVE k 0|MOVE k 1|MOVE k 15|MOVE k 16|COPY k k DB 1|COPY k k DB 15 REPLACE|COPY k k DB 16|SUBSTR k i i",
             "KEYS *|KEYS app:*|KEYS ?|KEYS n[12]|KEYS n[^1]|KEYS *[0-9]|KEYS \\a|DBSIZE|RANDOMKEY",
             "SCAN 0 COUNT 1000|SCAN 0 MATCH app:* COUNT 1000|SCAN 0 TYPE string COUNT 1000|SCAN 0 TYPE hash COUNT 1000",
             "SCAN x|SCAN 0 COUNT 0|SCAN 0 COUNT x|SCAN 0 FOO 1|SCAN 0 MATCH|FLUSHALL|FLUSHDB ASYNC|FLUSHALL FOO",
@@ -124,11 +125,12 @@ final class RandomCommands {
             "EVAL R 1 k v|EVAL N 1 k v m|EVALSHA 0 1 k v|SCRIPT FLUSH|SCRIPT EXISTS 0 1|SCRIPT FOO",
             // Connection
             "HELLO|HELLO 2|HELLO 2|HELLO 3|HELLO 3|HELLO 4|HELLO x|HELLO 3 SETNAME v|HELLO 3 FOO|AUTH x y z",
-            "PING|PING v|PING v v|ECHO v|ECHO b|SELECT 0|SELECT 1|SELECT x|RESET|QUIT",
+            "PING|PING v|PING v v|ECHO v|ECHO b|SELECT 0|SELECT 1|SELECT 15|SELECT 16|SELECT x|RESET|QUIT",
             "CLIENT ID|CLIENT GETNAME|CLIENT SETNAME v|CLIENT INFO|CLIENT LIST|CLIENT REPLY ON|CLIENT REPLY FOO",
             "CLIENT NO-EVICT ON|CLIENT NO-EVICT FOO|CLIENT FOO",
             // Server
             "INFO|INFO server|INFO FOO|CONFIG GET databases|CONFIG GET max?emory|CONFIG GET FOO|CONFIG FOO",
+            "COMMAND GETKEYS mset k v k v|COMMAND GETKEYS get k k|COMMAND GETKEYS ping v|COMMAND GETKEYS nope k",
             "COMMAND INFO get|COMMAND INFO set nope|COMMAND FOO|TIME|ROLE|WAIT 0 0|WAIT 0 -1|WAIT x 0|WAIT 0 x|LASTSAVE",
             "ACL WHOAMI|MEMORY USAGE k|OBJECT ENCODING o|OBJECT ENCODING o|MODULE LIST|MODULE FOO|ACL FOO",
             // None
@@ -232,12 +234,9 @@ final class RandomCommands {
         return switch (command.name()) {
             case "incrbyfloat" -> words.size() < 2 || FRACTIONS.contains(words.get(1));
             case "setrange" -> words.size() < 3 || words.get(2).length() < 8; // The limit has another name.
-            case "keys", "randomkey", "dbsize", "hello" -> !inTransaction;
+            case "hello" -> !inTransaction;
             case "scan" -> // Varve knows only the cursors that it has given, and every server has its own order.
-                !inTransaction
-                        && words.size() > 1
-                        && words.contains("1000")
-                        && List.of("0", "x").contains(words.get(1));
+                words.size() > 1 && words.contains("1000") && List.of("0", "x").contains(words.get(1));
             case "auth" -> !inTransaction && (words.size() == 1 || words.size() > 3);
             case "flushall", "flushdb" -> !watching && random.nextInt(50) == 0;
             case "eval" ->

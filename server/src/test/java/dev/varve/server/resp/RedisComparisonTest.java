@@ -200,7 +200,10 @@ class RedisComparisonTest {
             case "LASTSAVE", "RANDOMKEY", "MEMORY", "INFO", "CLIENT INFO", "CLIENT LIST", "CLIENT ID" ->
                 wanted.text().charAt(0) == found.text().charAt(0)
                         && wanted.text().startsWith("$-") == found.text().startsWith("$-");
-            case "COMMAND" -> properties(wanted).equals(properties(found));
+            case "COMMAND" ->
+                wanted.equals(found)
+                        || (command.get(1).equalsIgnoreCase("INFO")
+                                && properties(wanted).equals(properties(found)));
             case "TTL", "EXPIRETIME" -> isClose(wanted, found, 1 + apartMillis / 1000);
             case "PTTL", "PEXPIRETIME" -> isClose(wanted, found, apartMillis);
             case "KEYS" -> sorted(wanted).equals(sorted(found));
@@ -261,8 +264,6 @@ class RedisComparisonTest {
                             "127.0.0.1",
                             "--save",
                             "",
-                            "--databases",
-                            "1",
                             "--dir",
                             directory.toString())
                     .redirectErrorStream(true)

@@ -143,7 +143,7 @@ class RespUsersTest {
         return entry(line.split(" ", -1)[0], new Needed(Need.WRITE, line));
     }
 
-    /** The right that each command needs. A command that is missing here fails the test below. */
+    /** The rights of the commands for strings, keys and connections. {@code RightsTest} covers every command. */
     private static final Map<String, Needed> RIGHTS = Map.ofEntries(
             nothing("auth wrong"),
             nothing("quit"),
@@ -186,12 +186,14 @@ class RespUsersTest {
             read("get k"),
             read("mget k l"),
             read("strlen k"),
+            read("substr k 0 1"),
             read("getrange k 0 1"),
             write("del k"),
             write("unlink k"),
             write("rename k l"),
             write("renamenx k l"),
             write("copy k l"),
+            write("move k 1"),
             write("flushdb"),
             write("flushall"),
             write("expire k 100"),
@@ -219,10 +221,7 @@ class RespUsersTest {
             write("evalsha SHA 1 k 1"));
 
     @Test
-    void everyCommandNeedsItsRight() throws Exception {
-        assertThat(CommandTable.all())
-                .extracting(RespCommand::name)
-                .containsExactlyInAnyOrderElementsOf(RIGHTS.keySet());
+    void commandsNeedTheirRights() throws Exception {
         Map<String, @Nullable String> secrets = new LinkedHashMap<>();
         secrets.put("stranger", null);
         secrets.put("nobody", add(admin, "nobody", ""));
@@ -234,8 +233,7 @@ class RespUsersTest {
         try (RedisSocket client = connect(admin)) {
             sha = client.call("SCRIPT", "LOAD", UNLOCK).replaceFirst("\\$40 ", "");
         }
-        for (RespCommand command : CommandTable.all()) {
-            Needed needed = Objects.requireNonNull(RIGHTS.get(command.name()));
+        for (Needed needed : RIGHTS.values()) {
             List<String> arguments = new ArrayList<>(List.of(needed.line().split(" ", -1)));
             arguments.replaceAll(word -> word.equals("SCRIPT") ? UNLOCK : word.equals("SHA") ? sha : word);
             for (Map.Entry<String, @Nullable String> user : secrets.entrySet()) {

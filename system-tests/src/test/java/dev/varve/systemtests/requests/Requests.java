@@ -36,6 +36,7 @@ final class Requests {
             LOGIN command count
             LOGIN command docs <$text>
             LOGIN command info <set>
+            LOGIN command getkeys mget <$key>
             LOGIN config get <$text>
             ADMIN config set notify-keyspace-events $text
             LOGIN info
@@ -72,6 +73,7 @@ final class Requests {
             READ mget <$key>
             READ strlen $key
             READ getrange $key 0 -1
+            READ substr $key 0 -1
             READ watch <$key>
             WRITE expire $key 100000
             WRITE pexpire $key 100000000
@@ -104,6 +106,7 @@ final class Requests {
             WRITE del <$key>
             WRITE unlink <$key>
             ADMIN script flush
+            ALL_KEYS move $key 1
             ALL_KEYS flushdb
             ALL_KEYS flushall
             """;
