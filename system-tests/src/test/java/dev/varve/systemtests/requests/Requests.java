@@ -163,7 +163,30 @@ final class Requests {
             WRITE DELETE /v1/keys?prefix=$prefix&all=true
             """;
 
+    /** The rows of further families of commands, in the form of {@link #REDIS}. */
+    private static final List<String> FAMILIES = List.of(CollectionRequests.REDIS);
+
+    /** Of the families' rows that take no large input, a sample has one in so many. */
+    private static final int SAMPLE_STEP = 10;
+
     private Requests() {}
+
+    /** Returns the rows for a test that is slow for each: all but most of the families' rows without large input. */
+    static List<Row> sample() {
+        List<Row> plain = redisRows(String.join("", FAMILIES)).stream()
+                .filter(row -> Stream.of("$value", "$text", "<").noneMatch(row::has) && !row.isFor("del"))
+                .toList();
+        return all().stream()
+                .filter(row -> plain.indexOf(row) % SAMPLE_STEP <= 0)
+                .toList();
+    }
+
+    private static List<Row> redisRows(String lines) {
+        return lines.lines()
+                .map(line -> line.split(" ", 2))
+                .map(parts -> new Row(Need.valueOf(parts[0]), parts[1], null))
+                .toList();
+    }
 
     /** Returns all rows. Fails if an entry of the server's tables has none. */
     static List<Row> all() {
@@ -173,9 +196,7 @@ final class Requests {
                 rows.add(new Row(Need.valueOf(parts[0]), method + " " + parts[2], parts.length > 3 ? parts[3] : ""));
             }
         });
-        REDIS.lines()
-                .map(line -> line.split(" ", 2))
-                .forEach(parts -> rows.add(new Row(Need.valueOf(parts[0]), parts[1], null)));
+        rows.addAll(redisRows(String.join("", FAMILIES) + REDIS));
         assertThat(withoutRow(rows))
                 .as("routes and commands that need a row in Requests")
                 .isEmpty();

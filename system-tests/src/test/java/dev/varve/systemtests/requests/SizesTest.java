@@ -38,7 +38,8 @@ import org.junit.jupiter.api.io.TempDir;
  * names the limit. The nodes stay ready, another client writes all the time, and all memory comes back.
  *
  * <p>In the short form the rows take turns between the leader and a follower, and the sizes are just large enough to
- * exceed the limits and the heap. {@code -Dvarve.sizes.full} sends each row to both, with the full sizes.
+ * exceed the limits and the heap. It sends only a {@linkplain Requests#sample sample} of the rows.
+ * {@code -Dvarve.sizes.full} sends each row to both, with the full sizes.
  */
 @Tag("proof")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -68,7 +69,7 @@ class SizesTest {
     private static final Pattern ABOUT_SIZE =
             Pattern.compile("(?s).*(bytes|limit|memory|too large|too long|too many).*");
 
-    private final List<Row> rows = Requests.all();
+    private final List<Row> rows = FULL ? Requests.all() : Requests.sample();
     private final List<String> faults = new ArrayList<>();
     private final AtomicLong otherWrites = new AtomicLong();
     private volatile boolean stopping;

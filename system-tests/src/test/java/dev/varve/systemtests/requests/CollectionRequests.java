@@ -1,0 +1,107 @@
+package dev.varve.systemtests.requests;
+
+/** The rows of {@link Requests} for hashes, sets, lists and sorted sets. A delete frees the keys for the next type. */
+final class CollectionRequests {
+
+    static final String REDIS = """
+            WRITE del $key $other
+            WRITE hset $key $value 1
+            WRITE hmset $key a 1 b 2
+            WRITE hsetnx $key c 3
+            WRITE hincrby $key a 1
+            WRITE hincrbyfloat $key b $text
+            READ hget $key a
+            READ hmget $key a b
+            READ hexists $key a
+            READ hlen $key
+            READ hstrlen $key a
+            READ hgetall $key
+            READ hkeys $key
+            READ hvals $key
+            READ hrandfield $key -3 withvalues
+            READ hscan $key 0 match $text
+            WRITE hdel $key a
+            WRITE del $key $other
+            WRITE sadd $key a b c $value
+            WRITE smove $key $other a
+            READ scard $key
+            READ sismember $key a
+            READ smismember $key a b
+            READ smembers $key
+            READ srandmember $key 2
+            READ sscan $key 0
+            READ sunion <$key>
+            READ sinter $key $other
+            READ sdiff $key $other
+            READ sintercard 2 $key $other
+            WRITE sunionstore $other $key $other
+            WRITE sinterstore $other <$key>
+            WRITE sdiffstore $other $key $other
+            WRITE spop $key
+            WRITE srem $key b
+            WRITE del $key $other
+            WRITE lpush $key $value
+            WRITE rpush $key 1 2 3 4 5 6 7 8 9
+            WRITE lpushx $key 1
+            WRITE rpushx $key 1
+            WRITE lset $key 0 2
+            WRITE linsert $key before 5 0
+            READ llen $key
+            READ lindex $key 0
+            READ lrange $key 0 -1
+            READ lpos $key 5
+            READ sort_ro $key by nosort get #
+            WRITE sort $key store $other
+            WRITE lmove $key $other left right
+            WRITE blmove $key $other left right 0.001
+            WRITE rpoplpush $key $other
+            WRITE brpoplpush $key $other 0.001
+            WRITE lpop $key
+            WRITE rpop $key 1
+            WRITE blpop $key $other 0.001
+            WRITE brpop $key 0.001
+            WRITE lmpop 2 $key $other left
+            WRITE blmpop 0.001 2 $key $other right
+            WRITE lrem $key 0 5
+            WRITE ltrim $key 0 0
+            WRITE del $key $other
+            WRITE zadd $key 1 a 2 b 3 c 4 d 5 e 6 f 7 g 8 $value
+            WRITE zincrby $key 1 a
+            READ zcard $key
+            READ zscore $key a
+            READ zmscore $key a b
+            READ zrank $key b
+            READ zrevrank $key b
+            READ zrandmember $key 2 withscores
+            READ zscan $key 0
+            READ zrange $key 0 -1
+            READ zrevrange $key 0 -1
+            READ zrangebyscore $key -inf inf
+            READ zrevrangebyscore $key inf -inf
+            READ zrangebylex $key - +
+            READ zrevrangebylex $key + -
+            READ zcount $key 0 5
+            READ zlexcount $key - +
+            WRITE zrangestore $other $key 0 -1
+            READ zunion 2 $key $other
+            READ zinter 2 $key $other
+            READ zdiff 2 $key $other
+            READ zintercard 2 $key $other
+            WRITE zunionstore $other 2 $key $other
+            WRITE zinterstore $other 2 $key $other
+            WRITE zdiffstore $other 1 $key
+            WRITE zpopmin $key
+            WRITE zpopmax $key 1
+            WRITE bzpopmin $key $other 0.001
+            WRITE bzpopmax $key 0.001
+            WRITE zmpop 2 $key $other min
+            WRITE bzmpop 0.001 2 $key $other max
+            WRITE zrem $key d
+            WRITE zremrangebyrank $other 0 0
+            WRITE zremrangebyscore $key 0 1
+            WRITE zremrangebylex $key - [a
+            WRITE del $key $other
+            """;
+
+    private CollectionRequests() {}
+}
