@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Rows in memory that keep their tombstones, count what is read, and check what a caller claims to know. */
-final class CountingRows implements Rows {
+public final class CountingRows implements Rows {
 
     private final KeyType type;
     private final boolean small;
@@ -24,26 +24,26 @@ final class CountingRows implements Rows {
     private final Set<String> inOrderOfInsertion = new LinkedHashSet<>();
     private byte[] fields = {};
 
-    long pointReads;
-    long scans;
-    long scannedRows;
-    long scannedTombstones;
-    long writes;
+    public long pointReads;
+    public long scans;
+    public long scannedRows;
+    public long scannedTombstones;
+    public long writes;
 
-    CountingRows(KeyType type, boolean small) {
+    public CountingRows(KeyType type, boolean small) {
         this.type = type;
         this.small = small;
     }
 
-    static byte[] bytes(String text) {
+    public static byte[] bytes(String text) {
         return text.getBytes(ISO_8859_1);
     }
 
-    static String text(byte[] bytes) {
+    public static String text(byte[] bytes) {
         return new String(bytes, ISO_8859_1);
     }
 
-    void resetCounts() {
+    public void resetCounts() {
         pointReads = 0;
         scans = 0;
         scannedRows = 0;

@@ -14,7 +14,7 @@ final class RandomSets extends RandomCollections {
     List<String> forms() {
         return List.of(
                 "SADD k m|SADD k m m m|SADD numbers i i|" + refill("SADD", "m"),
-                "SREM k m|SREM k m m m|SREM numbers i|SMOVE k k m|SPOP k 0|SPOP missing|SPOP k 100000",
+                "SREM k m|SREM k m m m|SREM numbers i|SMOVE k k m|SPOP k 0|SADD one x|SPOP one|SPOP k 100000",
                 "SISMEMBER k m|SMISMEMBER k m m m|SCARD k|TYPE k|SMEMBERS k|SMEMBERS numbers",
                 "SUNION k|SUNION k k k|SINTER k k|SINTER k k k|SDIFF k k|SDIFF k numbers k",
                 "SUNIONSTORE k k k|SINTERSTORE k k k|SDIFFSTORE k k k|SINTERCARD 2 k k|SINTERCARD n k k LIMIT i",
@@ -30,7 +30,9 @@ final class RandomSets extends RandomCollections {
     @Override
     boolean isComparable(List<String> words) {
         if (words.getFirst().equals("SPOP") && words.size() == 2) {
-            return words.getLast().equals("missing");
+            return words.getLast().equals("one");
+        } else if (words.contains("one")) {
+            return words.equals(List.of("SADD", "one", "x"));
         }
         boolean addsText = words.getFirst().equals("SADD")
                 && words.contains("numbers")
