@@ -1,0 +1,41 @@
+package dev.varve.lua;
+
+import org.jspecify.annotations.Nullable;
+
+/** A compiled script. It is immutable, and any number of threads may run it at once. */
+public final class Chunk {
+
+    final String name;
+    final Globals globals;
+    private final Closure main;
+
+    private Chunk(String name, Globals globals, Prototype code) {
+        this.name = name;
+        this.globals = globals;
+        this.main = new Closure(code, new Cell[0]);
+    }
+
+    /**
+     * Compiles a script, in a time that is linear in its length.
+     *
+     * @param text one character for each byte
+     * @param name stands before the line in messages
+     * @param meter counts the memory of the result
+     * @throws SyntaxException if the text is not a program
+     */
+    public static Chunk compile(String text, String name, Globals globals, Meter meter) {
+        return new Chunk(name, globals, new StatementParser(new Lexer(text, name, meter), globals).chunk());
+    }
+
+    /**
+     * Runs the script, and returns its first result. Whatever a builtin function or the supervisor throws passes
+     * through.
+     *
+     * @param context any state of the run that builtin functions need; see {@link Frame#context}
+     * @throws LuaError if the script does not catch one
+     * @throws DepthException if the script is nested too deeply
+     */
+    public @Nullable Object run(Meter meter, Object context) {
+        return new Frame(this, meter, context).call(main);
+    }
+}

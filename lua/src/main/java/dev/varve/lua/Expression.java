@@ -1,0 +1,127 @@
+package dev.varve.lua;
+
+import org.jspecify.annotations.Nullable;
+
+/** A node that has a value. This file also holds the expressions that only pass a value on. */
+abstract class Expression extends Node {
+
+    Expression(int line, Node... children) {
+        super(line, children);
+    }
+
+    /** Returns the first value, and leaves the top of the stack where it was. */
+    abstract @Nullable Object evaluate(Frame frame);
+
+    /** Evaluates the expression as a condition. */
+    boolean holds(Frame frame) {
+        return Values.isTrue(evaluate(frame));
+    }
+
+    /** Pushes all values. Only calls and {@code ...} can have none or several. */
+    void push(Frame frame) {
+        frame.stack.push(evaluate(frame));
+    }
+
+    /** Returns how a message names the value, or null. */
+    @Nullable
+    Name name() {
+        return null;
+    }
+
+    /** Pushes the first value of each expression, and all values of the last one. */
+    static void pushAll(Frame frame, Expression[] list) {
+        int last = list.length - 1;
+        for (int i = 0; i < last; i++) {
+            frame.stack.push(list[i].evaluate(frame));
+        }
+        if (last >= 0) {
+            list[last].push(frame);
+        }
+    }
+
+    static final class Constant extends Expression {
+        final @Nullable Object value;
+
+        Constant(@Nullable Object value) {
+            super(0);
+            this.value = value;
+        }
+
+        @Override
+        @Nullable
+        Object evaluate(Frame frame) {
+            return value;
+        }
+    }
+
+    /** {@code ...}. */
+    static final class Varargs extends Expression {
+        Varargs() {
+            super(0);
+        }
+
+        @Override
+        @Nullable
+        Object evaluate(Frame frame) {
+            return frame.count == 0 ? null : frame.stack.slots[frame.base - frame.count];
+        }
+
+        @Override
+        void push(Frame frame) {
+            frame.stack.pushCopies(frame.base - frame.count, frame.count);
+        }
+    }
+
+    /** Parentheses, which keep only the first value, and cannot be assigned to. */
+    static final class Enclosed extends Expression {
+        private final Expression inner;
+
+        Enclosed(Expression inner) {
+            super(0, inner);
+            this.inner = inner;
+        }
+
+        @Override
+        @Nullable
+        Object evaluate(Frame frame) {
+            return inner.evaluate(frame);
+        }
+
+        @Override
+        boolean holds(Frame frame) {
+            return inner.holds(frame);
+        }
+
+        @Override
+        @Nullable
+        Name name() {
+            return inner.name();
+        }
+    }
+
+    /** {@code and} or {@code or}. */
+    static final class Choice extends Expression {
+        private final boolean isOr;
+        private final Expression left;
+        private final Expression right;
+
+        Choice(boolean isOr, Expression left, Expression right) {
+            super(0, left, right);
+            this.isOr = isOr;
+            this.left = left;
+            this.right = right;
+        }
+
+        @Override
+        @Nullable
+        Object evaluate(Frame frame) {
+            Object first = left.evaluate(frame);
+            return Values.isTrue(first) == isOr ? first : right.evaluate(frame);
+        }
+
+        @Override
+        boolean holds(Frame frame) {
+            return left.holds(frame) == isOr ? isOr : right.holds(frame);
+        }
+    }
+}
