@@ -6,4 +6,5 @@ module dev.varve.redis {
     requires static transitive org.jspecify;
 
     exports dev.varve.redis;
+    exports dev.varve.redis.script;
 }

@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.PriorState.Need;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.ThreadShare;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
@@ -86,6 +87,12 @@ final class Run {
             fail(new StoreException(
                     StoreException.Kind.IO, "cannot decide the write: " + e + "; nothing was written", e));
         }
+    }
+
+    /** Returns the share of the read pool in which a slow run must stay, or null. */
+    @Nullable
+    ThreadShare share() {
+        return ThreadShare.of(command.operations());
     }
 
     void fail(StoreException failure) {

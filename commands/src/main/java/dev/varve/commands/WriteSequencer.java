@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.PendingCommand.Follower;
+import dev.varve.commands.operations.ThreadShare;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
@@ -117,6 +118,10 @@ public final class WriteSequencer {
     /** Whether the holder of the lock has just ended a slow run, and can make the next one. */
     @GuardedBy("lock")
     private boolean takesRun;
+
+    /** The share of the pool to which that thread belongs, or null. */
+    @GuardedBy("lock")
+    private @Nullable ThreadShare takerShare;
 
     @GuardedBy("lock")
     private @Nullable Run takenRun;
@@ -520,7 +525,8 @@ public final class WriteSequencer {
     private void startSlowRun(PendingCommand pending) {
         Run run = newRun(pending, true);
         sheltered = sheltered == null && pending.outrun ? run : sheltered;
-        if (takesRun && takenRun == null) {
+        ThreadShare share = run.share();
+        if (takesRun && takenRun == null && share == takerShare && (share == null || !share.isAwaited())) {
             takenRun = run;
         } else {
             outbox.add(() -> handToPool(run));
@@ -531,7 +537,12 @@ public final class WriteSequencer {
         for (Run run = first; run != null; run = endSlowRun(run)) {
             Run handed = run;
             try {
-                pool.execute(() -> runSlowly(handed));
+                ThreadShare share = run.share();
+                if (share == null) {
+                    pool.execute(() -> runSlowly(handed));
+                } else {
+                    share.execute(pool, () -> runSlowly(handed));
+                }
                 return;
             } catch (RejectedExecutionException e) {
                 run.fail(new StoreException(
@@ -543,7 +554,9 @@ public final class WriteSequencer {
     /** Makes a run, and then those of the commands that it frees. So the queue of a hot key drains on one thread. */
     private void runSlowly(Run first) {
         for (Run run = first; run != null; run = endSlowRun(run)) {
-            run.run();
+            if (run.pending.waiting) { // Otherwise its epoch has ended while it waited for a thread.
+                run.run();
+            }
         }
     }
 
@@ -555,6 +568,7 @@ public final class WriteSequencer {
         try {
             settle();
             takesRun = true;
+            takerShare = run.share();
             if (run == sheltered) {
                 sheltered = null;
                 for (PendingCommand held : heldBack) {

@@ -1,6 +1,6 @@
 package dev.varve.server;
 
-import dev.varve.redis.RedisNode;
+import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
@@ -57,7 +57,7 @@ final class ClientPorts {
             ServerOptions options,
             Environment environment,
             ReadPool pool,
-            RedisNode node,
+            Scripts scripts,
             @Nullable Supplier<SslContext> tls) {
         this.options = options;
         this.environment = environment;
@@ -90,7 +90,7 @@ final class ClientPorts {
                                     security(address, tls),
                                     limits,
                                     options,
-                                    node,
+                                    scripts,
                                     version(),
                                     environment.wallClock(),
                                     environment.random()));

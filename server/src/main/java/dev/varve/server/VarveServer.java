@@ -2,6 +2,7 @@ package dev.varve.server;
 
 import dev.varve.commands.users.Right;
 import dev.varve.redis.RedisNode;
+import dev.varve.redis.script.Scripts;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.RestartingNode;
@@ -107,7 +108,7 @@ public final class VarveServer implements AutoCloseable {
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
-        RedisNode redis = new RedisNode();
+        Scripts redis = scripts(options, environment);
         NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis);
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads());
@@ -138,6 +139,17 @@ public final class VarveServer implements AutoCloseable {
             }
             throw e;
         }
+    }
+
+    /** Creates what runs the Redis commands and the scripts of this node. */
+    static Scripts scripts(ServerOptions options, Environment environment) {
+        RespOptions resp = options.respOptions();
+        Scripts.Limits limits = new Scripts.Limits(
+                resp.scriptTimeLimit(),
+                resp.scriptMemoryBytes(),
+                options.readThreads(),
+                Runtime.getRuntime().maxMemory());
+        return new Scripts(new RedisNode(), limits, environment.ticker()::nanos, line -> logger.info("{}", line));
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Outcome;
-import dev.varve.redis.RedisNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.RawClient.Answer;
@@ -53,7 +52,8 @@ class ReplacedStoreTest {
     private ClientPorts serve(ServerOptions options, ServedStore served, ExecutorService reads) {
         opened.add(served);
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
-        ClientPorts ports = new ClientPorts(options, Environment.system(), pool, new RedisNode(), null);
+        ClientPorts ports = new ClientPorts(
+                options, Environment.system(), pool, VarveServer.scripts(options, Environment.system()), null);
         ports.serve(served, null, List.of());
         return ports;
     }

@@ -3,7 +3,6 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.redis.RedisNode;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ClusterView.CertificateView;
 import dev.varve.replication.members.ClusterView.MemberView;
@@ -51,7 +50,12 @@ class StatusJsonTest {
                         ? results.get(method.getName())
                         : method.invoke(store, arguments));
         ServerOptions options = ServerOptions.builder(data).http("127.0.0.1", 0).build();
-        ports = new ClientPorts(options, Environment.system(), new ReadPool(reads, 10), new RedisNode(), null);
+        ports = new ClientPorts(
+                options,
+                Environment.system(),
+                new ReadPool(reads, 10),
+                VarveServer.scripts(options, Environment.system()),
+                null);
         ports.serve(served, null, List.of());
         client = new RawClient(ports.http().address());
     }

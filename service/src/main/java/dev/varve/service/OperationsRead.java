@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.ThreadShare;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
@@ -39,7 +40,7 @@ final class OperationsRead {
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory();
         if (results == null) {
             requireRights();
-            reading.pool.run(reader, () -> reserve(0));
+            inPool(() -> reserve(0));
         } else {
             reader.results(results);
         }
@@ -79,6 +80,10 @@ final class OperationsRead {
         }
     }
 
+    private void inPool(ReadPool.Step step) {
+        reading.pool.within(ThreadShare.of(operations)).run(reader, step);
+    }
+
     private boolean isOneKey() {
         return operations.size() == 1 && operations.getFirst() instanceof Operation.OnKey;
     }
@@ -109,7 +114,7 @@ final class OperationsRead {
                 ? read()
                 : () -> reader.withMemory(memory, () -> {
                     reservedBytes = memory;
-                    reading.pool.run(reader, this::read);
+                    inPool(this::read);
                 });
     }
 
@@ -123,13 +128,12 @@ final class OperationsRead {
                 return () -> reader.results(results);
             } catch (ReadView.Stop stop) {
                 return switch (stop.need) {
-                    case MEMORY -> () -> reading.pool.run(reader, () -> reserve(bytesToTry(view)));
+                    case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
                     case TIME ->
-                        () -> Reading.guarded(
-                                reader, () -> reading.whenTimeIsLogged(() -> reading.pool.run(reader, this::read)));
+                        () -> Reading.guarded(reader, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
                     case THREAD, SNAPSHOT -> {
                         needsSnapshot = true;
-                        yield () -> reading.pool.run(reader, this::read);
+                        yield () -> inPool(this::read);
                     }
                 };
             }

@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.operations.ThreadShare;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,7 +14,7 @@ public final class ReadPool {
 
     private final Executor threads;
     private final int queuedMax;
-    private final AtomicInteger queued = new AtomicInteger();
+    private final AtomicInteger queued;
 
     /**
      * A pool on threads that somebody else starts and stops.
@@ -22,8 +23,18 @@ public final class ReadPool {
      * @param queuedMax new work that may wait at once
      */
     public ReadPool(Executor threads, int queuedMax) {
+        this(threads, queuedMax, new AtomicInteger());
+    }
+
+    private ReadPool(Executor threads, int queuedMax, AtomicInteger queued) {
         this.threads = threads;
         this.queuedMax = queuedMax;
+        this.queued = queued;
+    }
+
+    /** Returns this pool for work that may use only a share of its threads; for null, the whole pool. */
+    ReadPool within(@Nullable ThreadShare share) {
+        return share == null ? this : new ReadPool(work -> share.execute(threads, work), queuedMax, queued);
     }
 
     /** Runs new work, unless too much waits already or the server closes: then returns false. */

@@ -53,6 +53,11 @@ public interface Operation {
         return false;
     }
 
+    /** Returns the share of the read pool to which the slow runs of the operation are confined, or null. */
+    default @Nullable ThreadShare share() {
+        return null;
+    }
+
     /** Applies the operation to the state that the operations before it leave. */
     Result apply(KeyView view);
 

@@ -65,9 +65,13 @@ final class CommandTable {
         add("watch -2 1 -1 1 fast,transaction noscript,loading,stale,fast,allow_busy", TransactionCommands::watch);
         plan("unwatch 1 0 0 0 fast,transaction noscript,loading,stale,fast,allow_busy", TransactionCommands::unwatch);
         // Scripts
-        plan("eval -3 0 0 0 slow,scripting noscript,stale,skip_monitor,movablekeys", ScriptCommands::eval);
-        plan("evalsha -3 0 0 0 slow,scripting noscript,stale,skip_monitor,movablekeys", ScriptCommands::evalsha);
-        plan("script -2 0 0 0 slow - load:3,exists:-3,flush:-2", ScriptCommands::script);
+        String calls = " -3 0 0 0 slow,scripting noscript,stale,skip_monitor,movablekeys";
+        plan("eval" + calls, ScriptCommands.eval(false, false));
+        plan("evalsha" + calls, ScriptCommands.eval(true, false));
+        plan("eval_ro" + calls.replace("noscript", "readonly,noscript"), ScriptCommands.eval(false, true));
+        plan("evalsha_ro" + calls.replace("noscript", "readonly,noscript"), ScriptCommands.eval(true, true));
+        plan("script -2 0 0 0 slow - load:3,exists:-3,flush:-2,kill:2,help:2", ScriptCommands::script);
+        plan("function -2 0 0 0 slow -", ScriptCommands::function);
     }
 
     /** Not shown to clients; see {@link RespCommand#isForeign}. */

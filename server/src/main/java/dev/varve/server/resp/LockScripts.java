@@ -18,9 +18,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scripts by which libraries release and renew their locks. Varve does not run Lua. It recognises these scripts and
- * carries out the same operations. Libraries differ in spaces, quotes, comments and names, so a script is compared in
- * {@linkplain #normal a form} without them.
+ * The scripts by which libraries release and renew their locks. Until the cluster has the level for Lua, a node
+ * recognises these scripts and submits the same operations. So locks work during an upgrade, and raise no level.
+ * Libraries differ in spaces, quotes, comments and names, so a script is compared in {@linkplain #normal a form}
+ * without them.
  */
 final class LockScripts {
 

@@ -1,7 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.protocol.Problem;
-import dev.varve.redis.RedisNode;
+import dev.varve.redis.script.Scripts;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.EventLoops;
@@ -30,11 +30,11 @@ public final class RespListener {
             PortSecurity security,
             SizeLimits limits,
             ServerOptions options,
-            RedisNode node,
+            Scripts scripts,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
-        server = new RespServer(loops, security, limits, options.respOptions(), node, version, wallClock, random);
+        server = new RespServer(loops, security, limits, options.respOptions(), scripts, version, wallClock, random);
         port = loops.open(address, security, this::connect);
         server.setPort(port.address().getPort());
         port.accept();

@@ -4,6 +4,7 @@ import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.redis.RedisNode;
+import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
@@ -14,8 +15,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -28,29 +27,16 @@ final class RespServer extends PortContext {
     /** The memory of a command besides its keys and values, for a transaction of many small writes. */
     private static final long ARGUMENTS_BYTES = 1 << 20;
 
-    /** Every client may format a script in its own way. */
-    private static final int SCRIPTS_MAX = 1000;
-
     private static final String KEYSPACE_EVENTS = "notify-keyspace-events";
 
     private final EventLoops loops;
     private final RespOptions options;
-    private final RedisNode node;
+    private final Scripts scripts;
     private final String version;
     private final long startSeconds;
     private final InstantSource wallClock;
     private final AtomicLong connections = new AtomicLong();
     private final RandomGenerator random;
-
-    /** The scripts that clients have loaded, by their SHA-1. There are few, since only known ones are loaded. */
-    private final Map<String, byte[]> scripts = Collections.synchronizedMap(new LinkedHashMap<>() {
-        private static final long serialVersionUID = 1L;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, byte[]> eldest) {
-            return size() > SCRIPTS_MAX;
-        }
-    });
 
     private volatile int port;
     private volatile String keyspaceEvents = "";
@@ -61,14 +47,14 @@ final class RespServer extends PortContext {
             PortSecurity security,
             SizeLimits limits,
             RespOptions options,
-            RedisNode node,
+            Scripts scripts,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
         super(limits, security);
         this.loops = loops;
         this.options = options;
-        this.node = node;
+        this.scripts = scripts;
         this.version = version;
         this.wallClock = wallClock;
         this.startSeconds = wallClock.instant().getEpochSecond();
@@ -80,7 +66,7 @@ final class RespServer extends PortContext {
     }
 
     RedisNode node() {
-        return node;
+        return scripts.node();
     }
 
     void setPort(int number) {
@@ -144,8 +130,7 @@ final class RespServer extends PortContext {
         return "LOADING the server has too little free memory for " + what + " (--memory). Send it again later";
     }
 
-    /** The scripts that clients can call by name. */
-    Map<String, byte[]> scripts() {
+    Scripts scripts() {
         return scripts;
     }
 

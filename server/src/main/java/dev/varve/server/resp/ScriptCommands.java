@@ -4,90 +4,101 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
+import dev.varve.redis.script.Script;
+import dev.varve.redis.script.Scripts;
 import dev.varve.service.Permission;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** The commands for scripts. Only {@link LockScripts} are known. */
+/** The commands for scripts. The client's node answers all of them but the calls. */
 final class ScriptCommands {
 
-    private static final String UNKNOWN =
-            "ERR Varve does not run Lua. It knows only the scripts by which common libraries release and renew locks";
+    private static final List<String> HELP = List.of(
+            "SCRIPT <subcommand> [<arg> ...]. Subcommands are:",
+            "EXISTS <sha1> [<sha1> ...]",
+            "    Tell for each SHA-1 whether this node has the script.",
+            "FLUSH [ASYNC|SYNC]",
+            "    Remove all scripts from the cache of this node.",
+            "KILL",
+            "    Answer NOTBUSY. A script ends at its time limit, and delays only its own keys.",
+            "LOAD <script>",
+            "    Compile a script, cache it on this node, and return its SHA-1.",
+            "HELP",
+            "    Print this help.");
 
     private ScriptCommands() {}
 
-    /** {@code EVAL script numkeys key [argument ...]}. */
-    static Plan eval(RespConnection connection, Arguments arguments) {
-        load(connection, arguments.bytes(1));
-        return plan(LockScripts.find(arguments.bytes(1)), arguments);
+    /**
+     * Returns the planner of {@code EVAL script numkeys key ... argument ...}, or of a variant.
+     *
+     * @param bySha1 whether the command has the SHA-1 in place of the script
+     * @param readOnly whether the script may only read
+     */
+    static RespCommand.Planner eval(boolean bySha1, boolean readOnly) {
+        return (connection, arguments) -> {
+            RespServer server = connection.server();
+            Script script = server.scripts().named(arguments, bySha1);
+            Plan lock = readOnly || server.keys().hasRedisLevel() ? null : withoutLua(script, arguments);
+            return lock != null
+                    ? lock
+                    : server.scripts()
+                            .call(
+                                    script,
+                                    arguments,
+                                    readOnly,
+                                    connection.session().version3());
+        };
     }
 
-    /** {@code EVALSHA sha1 numkeys key [argument ...]}. */
-    static Plan evalsha(RespConnection connection, Arguments arguments) {
-        byte[] text = connection.server().scripts().get(arguments.text(1).toLowerCase(Locale.ROOT));
-        if (text == null) {
-            throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
+    /** Returns operations that older nodes know, if the call releases or renews a lock; otherwise null. */
+    private static @Nullable Plan withoutLua(Script script, Arguments arguments) {
+        LockScripts.Script known = LockScripts.find(script.text());
+        if (known == null || arguments.database().number() != 0 || arguments.number(2) != 1 || arguments.size() < 5) {
+            return null;
         }
-        return plan(LockScripts.find(text), arguments);
+        return known.plan(arguments.key(3), arguments.from(4));
     }
 
-    private static Plan plan(LockScripts.@Nullable Script script, Arguments arguments) {
-        if (script == null) {
-            throw new CommandException(UNKNOWN);
-        }
-        if (arguments.number(2) != 1 || arguments.size() < 5) {
-            throw new CommandException("ERR the script needs one key, and the value of the lock as an argument");
-        }
-        return script.plan(arguments.key(3), arguments.from(4));
-    }
-
-    /** {@code SCRIPT LOAD script}, {@code SCRIPT EXISTS sha1 ...} or {@code SCRIPT FLUSH}. */
+    /** {@code SCRIPT} with a subcommand. */
     static Plan script(RespConnection connection, Arguments arguments) {
-        RespServer server = connection.server();
+        Scripts scripts = connection.server().scripts();
         if (arguments.is(1, "LOAD")) {
-            String name = load(connection, arguments.bytes(2));
-            return Plan.reply(out -> out.bulk(name));
-        }
-        if (arguments.is(1, "EXISTS")) {
-            List<Boolean> known = new ArrayList<>();
-            for (int i = 2; i < arguments.size(); i++) {
-                known.add(server.scripts().containsKey(arguments.text(i).toLowerCase(Locale.ROOT)));
-            }
+            return scripts.planLoad(arguments.bytes(2));
+        } else if (arguments.is(1, "EXISTS")) {
+            return exists(scripts, arguments);
+        } else if (arguments.is(1, "KILL")) {
+            throw new CommandException("NOTBUSY No scripts in execution right now.");
+        } else if (arguments.is(1, "HELP")) {
             return Plan.reply(out -> {
-                out.array(known.size());
-                known.forEach(yes -> out.integer(yes ? 1 : 0));
+                out.array(HELP.size());
+                HELP.forEach(out::simple);
             });
         }
         if (arguments.size() > 3 || (arguments.size() == 3 && !arguments.is(2, "SYNC") && !arguments.is(2, "ASYNC"))) {
             throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         }
         connection.login().caller().require(Permission.ADMIN);
-        server.scripts().clear();
+        scripts.flush();
         return Plan.reply(ReplyWriter::ok);
     }
 
-    /** Remembers a script, so that clients can name it. Returns its name. */
-    private static String load(RespConnection connection, byte[] text) {
-        if (LockScripts.find(text) == null) {
-            throw new CommandException(UNKNOWN);
+    /** {@code FUNCTION FLUSH}, which has nothing to do. Varve has no functions. */
+    static Plan function(RespConnection connection, Arguments arguments) {
+        if (!arguments.is(1, "FLUSH")) {
+            throw UnknownCommands.refusal(arguments);
         }
-        String name = sha1(text);
-        if (connection.login().caller().has(Permission.WRITE)) { // Others cannot run it, and must push out no script.
-            connection.server().scripts().put(name, text);
-        }
-        return name;
+        return Plan.reply(ReplyWriter::ok);
     }
 
-    private static String sha1(byte[] text) {
-        try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(text));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java has SHA-1", e);
+    private static Plan exists(Scripts scripts, Arguments arguments) {
+        List<Boolean> known = new ArrayList<>();
+        for (int i = 2; i < arguments.size(); i++) {
+            known.add(scripts.find(arguments.text(i)) != null);
         }
+        return Plan.reply(out -> {
+            out.array(known.size());
+            known.forEach(yes -> out.integer(yes ? 1 : 0));
+        });
     }
 }

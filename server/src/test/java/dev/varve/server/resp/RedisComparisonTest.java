@@ -78,7 +78,7 @@ class RedisComparisonTest {
                 .toList();
         Collection<String> names = FAMILIES.isEmpty() ? families().keySet() : List.of(FAMILIES.split(",", -1));
         int redisPort = FreePort.find();
-        Process redis = redis(redisPort);
+        Process redis = redis(redisPort, directory);
         try (VarveServer server = VarveServer.start(options());
                 RedisSocket expected = connect(redisPort);
                 RedisSocket actual =
@@ -105,7 +105,7 @@ class RedisComparisonTest {
     @Test
     void repliesAreThoseOfRedis() throws Exception {
         int redisPort = FreePort.find();
-        Process redis = redis(redisPort);
+        Process redis = redis(redisPort, directory);
         try (VarveServer server = VarveServer.start(options())) {
             int varvePort = Objects.requireNonNull(server.respAddress()).getPort();
             Random random = new Random(SEED);
@@ -254,7 +254,7 @@ class RedisComparisonTest {
                 .toList();
     }
 
-    private Process redis(int port) throws IOException {
+    static Process redis(int port, Path directory) throws IOException {
         try {
             return new ProcessBuilder(
                             PROGRAM,
@@ -275,7 +275,7 @@ class RedisComparisonTest {
         }
     }
 
-    private static RedisSocket connect(int port) throws Exception {
+    static RedisSocket connect(int port) throws Exception {
         for (long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20); ; Thread.sleep(20)) {
             try {
                 return new RedisSocket(port);

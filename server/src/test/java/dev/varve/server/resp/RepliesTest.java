@@ -89,7 +89,7 @@ class RepliesTest {
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
             CLIENT SETINFO LIB-NAME jedis = +OK | CLIENT SETINFO LIB-VER 8 = +OK
             GEOPOS map = -ERR unknown command 'GEOPOS', since Varve does not support geo...
-            EVAL return(redis.call('get','undeclared')) 0 = -ERR Varve does not run Lua...
+            EVAL return(redis.call('get','undeclared')) 0 = $-1
             """;
 
     private static VarveServer server;

@@ -233,7 +233,7 @@ class RespListenerTest {
 
         assertThat(client.call("EVALSHA", "0".repeat(40), "1", "lock", "mine"))
                 .isEqualTo("-NOSCRIPT No matching script. Please use EVAL.");
-        assertThat(client.call("EVAL", "return 1", "0")).startsWith("-ERR Varve does not run Lua.");
+        assertThat(client.call("EVAL", "return 1", "0")).isEqualTo(":1");
     }
 
     @Test

@@ -40,8 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class RespUsersTest {
 
-    private static final String UNLOCK =
-            "if redis.call(\"get\",KEYS[1]) == ARGV[1] then return redis.call(\"del\",KEYS[1]) else return 0 end";
+    private static final String SET_SCRIPT = "return redis.call('set', KEYS[1], ARGV[1])";
 
     private final HttpClient http = HttpClient.newHttpClient();
     private VarveServer server;
@@ -231,11 +230,11 @@ class RespUsersTest {
         secrets.put("admin", admin);
         String sha;
         try (RedisSocket client = connect(admin)) {
-            sha = client.call("SCRIPT", "LOAD", UNLOCK).replaceFirst("\\$40 ", "");
+            sha = client.call("SCRIPT", "LOAD", SET_SCRIPT).replaceFirst("\\$40 ", "");
         }
         for (Needed needed : RIGHTS.values()) {
             List<String> arguments = new ArrayList<>(List.of(needed.line().split(" ", -1)));
-            arguments.replaceAll(word -> word.equals("SCRIPT") ? UNLOCK : word.equals("SHA") ? sha : word);
+            arguments.replaceAll(word -> word.equals("SCRIPT") ? SET_SCRIPT : word.equals("SHA") ? sha : word);
             for (Map.Entry<String, @Nullable String> user : secrets.entrySet()) {
                 try (RedisSocket client = connect(user.getValue())) {
                     String reply = client.call(arguments.toArray(String[]::new));
@@ -281,10 +280,10 @@ class RespUsersTest {
             assertThat(client.call("INFO")).contains("redis_version:").doesNotContain("keys=");
             assertThat(root.call("INFO")).contains("db0:keys=");
             assertThat(client.call("SCAN", "0", "MATCH", "un*")).isEqualTo("*2 $1 0 *0");
-            assertThat(client.call("EVAL", UNLOCK, "1", "uncounted", "1")).startsWith("-NOPERM ");
+            assertThat(client.call("EVAL", SET_SCRIPT, "1", "uncounted", "1")).startsWith("-NOPERM ");
             assertThat(client.call("COPY", "count/1", "uncounted")).startsWith("-NOPERM ");
-            assertThat(client.call("EVAL", "return redis.call('keys','*')", "0"))
-                    .startsWith("-ERR ");
+            assertThat(client.call("EVAL", "return redis.call('keys','un*')", "0"))
+                    .isEqualTo("*0");
             root.call("FLUSHALL");
         }
     }

@@ -53,6 +53,9 @@ final class Requests {
             LOGIN unwatch
             LOGIN script load $text
             LOGIN script exists <$text>
+            LOGIN script kill
+            LOGIN script help
+            LOGIN function flush
             LOGIN keys $prefix*
             LOGIN keys *
             LOGIN scan 0 match $prefix* count 100000
@@ -88,6 +91,10 @@ final class Requests {
             WRITE incrbyfloat $key $text
             WRITE eval $script 1 $key $value
             WRITE evalsha $sha 1 $key $value
+            WRITE eval return(redis.call('set',ARGV[1],1)) 0 $key
+            READ eval_ro $script 1 $key
+            READ eval_ro return(redis.call('get',ARGV[1])) 0 $key
+            READ evalsha_ro $sha 1 $key
             WRITE setnx $key $value
             WRITE msetnx <$key $value>
             WRITE set $key $value ifeq $value

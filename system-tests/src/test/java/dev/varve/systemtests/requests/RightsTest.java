@@ -280,7 +280,7 @@ class RightsTest {
         String what =
                 user + " on " + way + ": " + row + " with " + input.fill("$key, $other, $prefix", input.repeats() - 1);
         if (refused == user.may(row.need(), namesOwnKeys(row, input))
-                && !(row.isFor("evalsha") && text.contains("-NOSCRIPT"))) {
+                && !(row.has("$sha") && text.contains("-NOSCRIPT"))) {
             faults.add(what + " gets " + answer);
         }
         if (user == User.ADMIN) {

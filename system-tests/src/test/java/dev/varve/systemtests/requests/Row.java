@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
  */
 record Row(Need need, String line, @Nullable String body) {
 
-    /** A script that Varve knows; {@code $script} and {@code $sha} stand for it. */
+    /** Sets its key, or reads it if there is no value; {@code $script} and {@code $sha} stand for it. */
     static final String SCRIPT =
-            "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
+            "if ARGV[1] then return redis.call('set',KEYS[1],ARGV[1]) end return redis.call('get',KEYS[1])";
 
-    static final String SCRIPT_SHA = "b998f9dfb154cdbea8cda65ad5177aadf0e945a2";
+    static final String SCRIPT_SHA = "79b77d2dd7e55c42e8c0694fdacbe2e56e827304";
 
     private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
 

@@ -127,7 +127,7 @@ class SizesTest {
                 ServerProcess node = nodes.processes().node(target);
                 Wire wire = nodes.connect(target, row.isRedis(), null);
                 try (VarveClient client = node.client()) {
-                    if (row.isFor("evalsha")) {
+                    if (row.has("$sha")) {
                         wire.call("SCRIPT", "LOAD", Row.SCRIPT);
                     }
                     trial.run(row, wire, what);

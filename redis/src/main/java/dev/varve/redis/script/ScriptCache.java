@@ -1,0 +1,61 @@
+package dev.varve.redis.script;
+
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The scripts that a node knows by their names. It drops the least recently used ones. Thread-safe. */
+final class ScriptCache {
+
+    /** A script, with the size at which it is counted. */
+    private record Entry(Script script, long bytes) {}
+
+    private final long capacityBytes;
+    private final Map<String, Entry> entries = new LinkedHashMap<>(16, 0.75f, true);
+    private long usedBytes;
+
+    ScriptCache(long capacityBytes) {
+        this.capacityBytes = capacityBytes;
+    }
+
+    long capacityBytes() {
+        return capacityBytes;
+    }
+
+    synchronized long usedBytes() {
+        return usedBytes;
+    }
+
+    synchronized int size() {
+        return entries.size();
+    }
+
+    synchronized @Nullable Script find(String name) {
+        Entry entry = entries.get(name);
+        return entry == null ? null : entry.script;
+    }
+
+    /** Adds a script, or counts it again after it was compiled. One that is larger than the cache is left out. */
+    synchronized void put(Script script) {
+        remove(script.name());
+        Entry added = new Entry(script, script.sizeBytes());
+        if (added.bytes <= capacityBytes) {
+            entries.put(script.name(), added);
+            usedBytes += added.bytes;
+        }
+        for (Iterator<Entry> oldest = entries.values().iterator(); usedBytes > capacityBytes; oldest.remove()) {
+            usedBytes -= oldest.next().bytes;
+        }
+    }
+
+    synchronized void remove(String name) {
+        Entry removed = entries.remove(name);
+        usedBytes -= removed == null ? 0 : removed.bytes;
+    }
+
+    synchronized void clear() {
+        entries.clear();
+        usedBytes = 0;
+    }
+}

@@ -1,0 +1,199 @@
+package dev.varve.redis.script;
+
+import dev.varve.commands.operations.KeyView;
+import dev.varve.lua.Chunk;
+import dev.varve.lua.DepthException;
+import dev.varve.lua.Frame;
+import dev.varve.lua.LuaError;
+import dev.varve.lua.LuaTable;
+import dev.varve.lua.Meter;
+import dev.varve.lua.Values;
+import dev.varve.lua.library.StandardLibrary;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.Call;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
+import dev.varve.redis.RedisCommand;
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.redis.RedisCommands;
+import dev.varve.redis.ReplyWriter;
+import dev.varve.redis.StreamRead;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One run of a script on a view: everything that the libraries keep between their calls. Not thread-safe. */
+final class ScriptRun {
+
+    /** The work of a command besides the reads and writes, which the view counts. */
+    private static final int COMMAND_STEPS = 10;
+
+    private static final int LOG_LINES_MAX = 100;
+
+    /** Commands of Redis that belong to a connection or a server, and so have no function on a view. */
+    private static final Set<String> NOT_ALLOWED = Set.of(("acl auth client cluster command config debug discard eval"
+                    + " eval_ro evalsha evalsha_ro exec fcall fcall_ro function hello lastsave module monitor multi"
+                    + " psubscribe pubsub punsubscribe quit readonly readwrite reset role script sentinel shutdown"
+                    + " ssubscribe subscribe sunsubscribe unsubscribe unwatch watch")
+            .split(" ", -1));
+
+    private final Scripts scripts;
+    private final KeyView view;
+    private final RunLimits limits;
+    private final Meter meter;
+    private final boolean readOnly;
+    private final LuaTable keys;
+    private final LuaTable values;
+    private final List<String> logLines = new ArrayList<>(0);
+
+    private Database database;
+    private boolean version3;
+    private @Nullable JsonLibrary json;
+    private @Nullable ScriptRandom random;
+
+    /** The last error that stands for a limit. */
+    private @Nullable LuaError limitError;
+
+    /** @param arguments the number of keys, the keys and the values */
+    ScriptRun(Scripts scripts, KeyView view, RunLimits limits, Arguments arguments, boolean readOnly) {
+        this.scripts = scripts;
+        this.view = view;
+        this.limits = limits;
+        this.meter = new Meter(limits);
+        this.readOnly = readOnly;
+        this.database = arguments.database();
+        int firstValue = 1 + (int) arguments.number(0);
+        this.keys = table(arguments, 1, firstValue);
+        this.values = table(arguments, firstValue, arguments.size());
+    }
+
+    static ScriptRun of(Frame frame) {
+        return (ScriptRun) frame.context();
+    }
+
+    private LuaTable table(Arguments arguments, int from, int to) {
+        LuaTable table = new LuaTable(meter, to - from, 0);
+        for (int i = from; i < to; i++) {
+            meter.allocateString(arguments.bytes(i).length);
+            table.put(i - from + 1, arguments.text(i));
+        }
+        return table;
+    }
+
+    /** Runs a script, and writes its result or its error. After an error the script's changes stay in the view. */
+    void run(Script script, Chunk chunk, ReplyWriter out) {
+        try {
+            Object result = chunk.run(meter, this);
+            new ReplyConversion(meter, out, version3).write(result, 0);
+        } catch (LuaError e) {
+            if (e.equals(limitError)) {
+                throw RunLimits.exceeded(String.valueOf(e.value()));
+            }
+            out.error(message(e) + " script: " + script.name() + ", on @" + Script.CHUNK_NAME + ":" + e.line() + ".");
+        } catch (DepthException e) {
+            throw RunLimits.exceeded("stack overflow in the script: " + e.getMessage());
+        }
+        limits.spend(meter.unreportedSteps());
+        logLines.forEach(line -> scripts.log(script, line));
+    }
+
+    private String message(LuaError error) {
+        if (error.value() instanceof LuaTable table) {
+            String text = Values.string(table.get("err"), meter);
+            return text == null ? "ERR unknown error" : ReplyConversion.line(text, meter);
+        }
+        return "ERR " + ReplyConversion.line(StandardLibrary.text(error.value(), meter), meter);
+    }
+
+    // ---- For the libraries ----
+
+    /**
+     * Carries out a command.
+     *
+     * @throws CommandException if it is refused
+     */
+    LuaReply call(byte[][] all) {
+        meter.spend(COMMAND_STEPS);
+        limits.checkTime();
+        LuaReply reply = new LuaReply(meter, version3);
+        Call call = new Call(new Arguments(all), database, view, scripts.node());
+        RedisCommand command = RedisCommands.find(all[0]);
+        if (command == null) {
+            callWithoutKeys(call, reply);
+            return reply;
+        }
+        requireArity(command.accepts(all.length));
+        if (command.has(Flag.NO_SCRIPT)) {
+            throw notAllowed();
+        } else if (readOnly && command.has(Flag.WRITE)) {
+            throw new CommandException("ERR Write commands are not allowed from read-only scripts.");
+        } else if (command.has(Flag.BLOCKING) && command.category().equals("stream")) {
+            StreamRead.checkInScript(call);
+        }
+        command.function().run(call, reply);
+        return reply;
+    }
+
+    private void callWithoutKeys(Call call, ReplyWriter reply) {
+        if (call.is(0, "SELECT")) {
+            requireArity(call.size() == 2);
+            database = call.database(1);
+            reply.ok();
+        } else if (call.is(0, "WAIT")) {
+            requireArity(call.size() == 3);
+            reply.integer(0);
+        } else if (NOT_ALLOWED.contains(call.shown(0).toLowerCase(Locale.ROOT))) {
+            throw notAllowed();
+        } else {
+            throw new CommandException("ERR Unknown Redis command called from script");
+        }
+    }
+
+    private static void requireArity(boolean correct) {
+        if (!correct) {
+            throw new CommandException("ERR Wrong number of args calling Redis command from script");
+        }
+    }
+
+    private static CommandException notAllowed() {
+        return new CommandException("ERR This Redis command is not allowed from script");
+    }
+
+    LuaTable keys() {
+        return keys;
+    }
+
+    LuaTable values() {
+        return values;
+    }
+
+    void setVersion3(boolean version3) {
+        this.version3 = version3;
+    }
+
+    JsonLibrary json() {
+        json = json == null ? new JsonLibrary() : json;
+        return json;
+    }
+
+    ScriptRandom random() {
+        random = random == null ? new ScriptRandom(view.random().nextLong()) : random;
+        return random;
+    }
+
+    /** Keeps a line until the run ends, since a run that is stopped starts again. Writing it may block. */
+    void log(String line) {
+        limits.needThread();
+        if (logLines.size() < LOG_LINES_MAX) {
+            logLines.add(ReplyConversion.line(line, meter));
+        }
+    }
+
+    /** Marks an error that the script may catch, but that otherwise fails the whole write. */
+    LuaError asLimit(LuaError error) {
+        limitError = error;
+        return error;
+    }
+}

@@ -1,0 +1,241 @@
+package dev.varve.redis.script;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.ThreadShare;
+import dev.varve.lua.Chunk;
+import dev.varve.lua.Meter;
+import dev.varve.lua.Supervisor;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.Plan;
+import dev.varve.redis.RedisNode;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The scripts of one node: their cache, their limits, and the operations that call them. Every server has one, because
+ * every node may lead. It decodes all forwarded operations, and leaves those that are no scripts to the
+ * {@link RedisNode}. Thread-safe.
+ */
+public final class Scripts implements EncodedOperation.Decoder {
+
+    /** The longest time limit. The reply to a script is remembered for an hour. */
+    public static final Duration TIME_LIMIT_MAX = Duration.ofMinutes(10);
+
+    private static final long CACHE_BYTES = 16L << 20;
+
+    /** A longer text is compiled by a thread of the read pool. */
+    private static final int AT_ONCE_BYTES_MAX = 64 << 10;
+
+    private static final int LOG_LINES_PER_SECOND = 100;
+    private static final Arguments NO_KEYS = new Arguments(new byte[][] {{'0'}});
+
+    /** For texts whose length bounds the work and the memory of the compiler. */
+    private static final Supervisor UNLIMITED = new Supervisor() {
+        @Override
+        public void worked(long steps) {}
+
+        @Override
+        public long grant(long bytes) {
+            return Long.MAX_VALUE;
+        }
+
+        @Override
+        public void goesDeep() {}
+    };
+
+    /**
+     * What scripts may use.
+     *
+     * @param timeLimit how long a script may compute
+     * @param memoryBytes how much a script may allocate; at most a third of the heap is allowed
+     * @param readThreads the size of the read pool, of which scripts use half
+     * @param heapBytes the size of the heap. The cache, and the memory that running scripts share, take a 16th each
+     */
+    public record Limits(Duration timeLimit, long memoryBytes, int readThreads, long heapBytes) {}
+
+    private final RedisNode node;
+    private final Limits limits;
+    private final LongSupplier clock;
+    private final Consumer<String> log;
+    private final ScriptCache cache;
+    private final ScriptMemory memory;
+    private final ThreadShare share;
+    private volatile int timeLimitMillis;
+
+    /** The second in which lines were last logged, and their number. Guarded by this. */
+    private long logSecond;
+
+    private int logLines;
+
+    /**
+     * @param clock a monotonic time in nanoseconds
+     * @param log takes the lines of {@code redis.log}
+     */
+    public Scripts(RedisNode node, Limits limits, LongSupplier clock, Consumer<String> log) {
+        this.node = node;
+        this.limits = limits;
+        this.clock = clock;
+        this.log = log;
+        this.cache = new ScriptCache(Math.min(CACHE_BYTES, limits.heapBytes / 16));
+        this.memory = new ScriptMemory(limits.heapBytes / 16);
+        this.share = new ThreadShare(Math.max(1, limits.readThreads / 2));
+        setTimeLimitMillis(0);
+    }
+
+    // ---- Settings and counts ----
+
+    /** Returns the time limit for the scripts of this node's clients. */
+    public long timeLimitMillis() {
+        return timeLimitMillis;
+    }
+
+    /** Changes the time limit, up to {@link #TIME_LIMIT_MAX}. 0 restores the limit that the server started with. */
+    public void setTimeLimitMillis(long millis) {
+        timeLimitMillis =
+                Math.clamp(millis == 0 ? limits.timeLimit.toMillis() : millis, 1, (int) TIME_LIMIT_MAX.toMillis());
+    }
+
+    public int cachedScripts() {
+        return cache.size();
+    }
+
+    public long cachedBytes() {
+        return cache.usedBytes();
+    }
+
+    // ---- Commands ----
+
+    /** Returns the script with a SHA-1, in capitals or not; or null. */
+    public @Nullable Script find(String name) {
+        return name.length() == Script.NAME_LENGTH ? cache.find(name.toLowerCase(Locale.ROOT)) : null;
+    }
+
+    public void flush() {
+        cache.clear();
+    }
+
+    /**
+     * Returns the script that {@code EVAL} or {@code EVALSHA} names, and caches a new one.
+     *
+     * @throws CommandException if the script is unknown or wrong, or the number of keys is wrong
+     */
+    public Script named(Arguments arguments, boolean bySha1) {
+        Script script = null;
+        if (!bySha1 || arguments.bytes(1).length == Script.NAME_LENGTH) {
+            ScriptCall.countKeys(arguments.from(2));
+            script = bySha1 ? find(arguments.text(1)) : load(arguments.bytes(1));
+        }
+        if (script == null) {
+            throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
+        }
+        return script;
+    }
+
+    /**
+     * Plans a call.
+     *
+     * @param arguments those of {@code EVAL} or {@code EVALSHA}, with their database
+     * @param readOnly whether the command ends in {@code _RO}
+     */
+    public Plan call(Script script, Arguments arguments, boolean readOnly, boolean version3) {
+        if (readOnly && script.declaresWrites()) {
+            throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
+        }
+        int flags = (version3 ? ScriptCall.VERSION_3 : 0) | (readOnly || script.noWrites() ? ScriptCall.READ_ONLY : 0);
+        return Plan.encoded(new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis));
+    }
+
+    /** Plans {@code SCRIPT LOAD}. */
+    public Plan planLoad(byte[] text) {
+        Script script = load(text);
+        int flags = ScriptCall.LOAD_ONLY | ScriptCall.READ_ONLY;
+        return script.chunk() == null
+                ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis))
+                : Plan.reply(out -> out.bulk(script.name()));
+    }
+
+    private Script load(byte[] text) {
+        Script script = add(text);
+        if (script.chunk() == null && text.length <= AT_ONCE_BYTES_MAX) {
+            compile(script, new Meter(UNLIMITED));
+        }
+        return script;
+    }
+
+    @Override
+    public EncodedOperation decode(byte[] bytes) {
+        if (bytes.length == 0 || bytes[0] != ScriptCall.TAG) {
+            return node.decode(bytes);
+        }
+        try {
+            return ScriptCall.decode(ByteBuffer.wrap(bytes, 1, bytes.length - 1), this);
+        } catch (BufferUnderflowException | CommandException e) {
+            throw new IllegalArgumentException("a forwarded script is malformed", e);
+        }
+    }
+
+    // ---- For calls and runs ----
+
+    /** Returns the script with a text. A new one enters the cache before it is compiled. */
+    Script add(byte[] text) {
+        String name = Script.nameOf(text);
+        Script script = cache.find(name);
+        if (script == null) {
+            script = new Script(name, text);
+            cache.put(script);
+        }
+        return script;
+    }
+
+    /** Compiles a script, and drops it from the cache if that is not possible. */
+    Chunk compile(Script script, Meter meter) {
+        try {
+            Chunk chunk = script.compile(meter, cache.capacityBytes());
+            cache.put(script);
+            return chunk;
+        } catch (CommandException e) {
+            cache.remove(script.name());
+            throw e;
+        }
+    }
+
+    void log(Script script, String line) {
+        if (mayLog()) {
+            log.accept("Script " + script.name() + ": " + line.replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]", " "));
+        }
+    }
+
+    private synchronized boolean mayLog() {
+        long second = TimeUnit.NANOSECONDS.toSeconds(nanos());
+        logLines = second == logSecond ? logLines + 1 : 1;
+        logSecond = second;
+        return logLines <= LOG_LINES_PER_SECOND;
+    }
+
+    public RedisNode node() {
+        return node;
+    }
+
+    long nanos() {
+        return clock.getAsLong();
+    }
+
+    long memoryLimitBytes() {
+        return Math.min(limits.memoryBytes, limits.heapBytes / 3);
+    }
+
+    ScriptMemory memory() {
+        return memory;
+    }
+
+    ThreadShare share() {
+        return share;
+    }
+}

@@ -1,0 +1,76 @@
+package dev.varve.server.resp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.testkit.network.FreePort;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Generated programs, syntax errors, patterns, formats and encodings give the same replies in Varve and in
+ * {@code redis-server}. Skipped if that program is missing.
+ */
+@Tag("proof")
+class LuaComparisonTest {
+
+    private static final int SCRIPTS = Integer.getInteger("varve.redis.scripts", 2_000);
+    private static final long SEED = Long.getLong("varve.redis.seed", 1);
+    private static final int PIPELINE = 50;
+    private static final int DIFFERENCES_MAX = 20;
+
+    @TempDir
+    private Path directory;
+
+    @Test
+    void scriptsReplyAsInRedis() throws Exception {
+        RandomLua scripts = new RandomLua(new Random(SEED));
+        List<String> differences = new ArrayList<>();
+        ServerOptions options = ServerOptions.builder(directory.resolve("varve"))
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .build();
+        int redisPort = FreePort.find();
+        Process redis = RedisComparisonTest.redis(redisPort, directory);
+        try (VarveServer server = VarveServer.start(options);
+                RedisSocket expected = RedisComparisonTest.connect(redisPort);
+                RedisSocket actual = new RedisSocket(
+                        Objects.requireNonNull(server.respAddress()).getPort())) {
+            actual.call("CONFIG", "SET", "lua-time-limit", "60000");
+            for (int done = 0; done < SCRIPTS && differences.size() < DIFFERENCES_MAX; done += PIPELINE) {
+                List<List<String>> commands =
+                        Stream.generate(scripts::next).limit(PIPELINE).toList();
+                List<RedisSocket.Reply> wanted = expected.callAll(commands);
+                List<RedisSocket.Reply> found = actual.callAll(commands);
+                for (int i = 0; i < PIPELINE; i++) {
+                    String redisReply = wanted.get(i).flat();
+                    String varveReply = found.get(i).flat();
+                    if (!normal(redisReply).equals(normal(varveReply))) {
+                        differences.add(commands.get(i) + "\nRedis: " + redisReply + "\nVarve: " + varveReply + "\n");
+                    }
+                }
+            }
+        } finally {
+            redis.destroy();
+            redis.waitFor();
+        }
+        assertThat(differences).as("seed " + SEED).isEmpty();
+    }
+
+    /**
+     * Drops the quoted source from a syntax error in a string: Lua shows the string after its escapes, and Varve shows
+     * it as it was written.
+     */
+    private static String normal(String reply) {
+        return reply.replaceFirst("(?s)^(-ERR Error compiling .*? near ')[\"'\\[].*", "$1");
+    }
+}
