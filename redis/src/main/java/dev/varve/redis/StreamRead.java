@@ -136,7 +136,7 @@ public final class StreamRead {
             int index = read.firstKey + read.keyCount + i;
             all[index] = call.is(index, "$") ? ids[i].text() : all[index];
         }
-        return new Arguments(all);
+        return new Arguments(all, call.database());
     }
 
     /**

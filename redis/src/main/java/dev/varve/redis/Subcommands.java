@@ -35,17 +35,13 @@ final class Subcommands {
                 return;
             }
         }
-        throw refusal(call, "unknown subcommand");
+        throw CommandException.unknownSubcommand(call, command);
     }
 
     /** Refuses a subcommand whose options are wrong. */
     static CommandException syntax(Call call) {
-        return refusal(call, "unknown subcommand or wrong number of arguments for");
-    }
-
-    private static CommandException refusal(Call call, String reason) {
-        return new CommandException("ERR " + reason + " '" + call.shown(1) + "'. Try "
-                + call.text(0).toUpperCase(Locale.ROOT) + " HELP.");
+        return new CommandException("ERR unknown subcommand or wrong number of arguments for '" + call.shown(1)
+                + "'. Try " + call.text(0).toUpperCase(Locale.ROOT) + " HELP.");
     }
 
     private void help(ReplyWriter out) {
