@@ -165,7 +165,7 @@ public final class Group {
 
     /** Moves the group past the next entry. */
     public void advanceTo(StreamId id) {
-        if (entriesRead != Stream.UNKNOWN && !stream.hasHolesFrom(id)) {
+        if (entriesRead != Stream.UNKNOWN && !lastDelivered.isBefore(stream.first()) && !stream.hasHolesFrom(lastDelivered)) {
             entriesRead++;
         } else if (stream.entriesAdded() > 0) {
             entriesRead = stream.entriesAddedUpTo(id);
@@ -173,10 +173,12 @@ public final class Group {
         lastDelivered = id;
     }
 
-    /** Returns how many added entries the group has not read, or null if deletions have made that unknown. */
+    /** Returns how many entries the group has yet to read, or null if deletions have made that unknown. */
     public @Nullable Long lag() {
-        if (stream.entriesAdded() == 0) {
+        if (stream.entriesAdded() == 0 || stream.length() == 0) {
             return 0L;
+        } else if (lastDelivered.atLeast(stream.maxDeletedId()).isBefore(stream.first())) {
+            return stream.length();
         }
         boolean counted = entriesRead != Stream.UNKNOWN && !stream.hasHolesFrom(lastDelivered);
         long read = counted ? entriesRead : stream.entriesAddedUpTo(lastDelivered);

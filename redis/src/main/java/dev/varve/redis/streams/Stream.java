@@ -290,7 +290,7 @@ public final class Stream {
 
     /** Returns whether {@code XDEL} may have removed an entry with this id or a later one. */
     boolean hasHolesFrom(StreamId id) {
-        return length > 0 && !maxDeletedId.isBefore(first) && !maxDeletedId.isBefore(id);
+        return length > 0 && !maxDeletedId.equals(StreamId.MIN) && !maxDeletedId.isBefore(id);
     }
 
     /** Returns how many entries were ever added up to an id, or {@link #UNKNOWN}. */
@@ -298,7 +298,7 @@ public final class Stream {
         if (entriesAdded == 0 || id.equals(lastId) || (length == 0 && id.isBefore(lastId))) {
             return entriesAdded;
         }
-        if (id.isAfter(first) || !maxDeletedId.isBefore(first)) {
+        if (id.isAfter(first) || !maxDeletedId.isBefore(first) || (!id.equals(StreamId.MIN) && id.isBefore(maxDeletedId))) {
             return UNKNOWN;
         }
         return entriesAdded - length + (id.equals(first) ? 1 : 0);

@@ -8,7 +8,9 @@ import dev.varve.redis.RedisCommands;
 import dev.varve.server.resp.RedisSocket.Reply;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import java.util.Random;
 import java.util.function.Function;
 import java.util.regex.Matcher;
@@ -133,8 +135,8 @@ final class FamilyComparison {
         for (int i = 0; i < commands.size(); i++) {
             List<String> command = commands.get(i);
             if (!isSame(family, command, wanted.get(i), found.get(i), mode)) {
-                return mode + ": " + shown(command) + "\nRedis: " + shown(wanted.get(i)) + "\nVarve: "
-                        + shown(found.get(i)) + "\nAfter: " + earlier(command);
+                return mode + ": " + shown(command) + difference(family, command, wanted.get(i), found.get(i))
+                        + "\nAfter: " + earlier(command);
             }
             history.add(command);
         }
@@ -162,10 +164,9 @@ final class FamilyComparison {
             return true;
         }
         if (wanted.text().startsWith("-") || found.text().startsWith("-")) {
-            // Redis repeats any bytes of an argument. Varve's errors are printable text.
-            String printable = wanted.text().replaceFirst("(?s)[^ -~].*", "");
-            boolean repeatsBytes =
-                    !printable.equals(wanted.text()) && found.text().startsWith(printable);
+            // Redis repeats any bytes of an argument. Varve's errors are printable text, and cut long names.
+            String printable = wanted.text().replaceFirst("(?s)(?:[^ -~]|(?<='[^']{128})).*", "");
+            boolean repeatsBytes = !printable.equals(wanted.text()) && found.text().startsWith(printable);
             boolean oldWords = redis70 && mode == Mode.LUA && wanted.text().contains("Redis command");
             return repeatsBytes || (oldWords && found.text().contains("Redis command"));
         }
@@ -187,6 +188,16 @@ final class FamilyComparison {
         };
     }
 
+    /** Shows two replies, from shortly before the first character that counts as different. */
+    private String difference(RandomFamily family, List<String> command, Reply wanted, Reply found) {
+        List<String> texts = Stream.of(wanted, found)
+                .map(reply -> reply.text().startsWith("-") ? reply : canonical(family.comparable(command, reply)))
+                .map(Reply::flat)
+                .toList();
+        int from = Math.max(0, Arrays.mismatch(texts.get(0).toCharArray(), texts.get(1).toCharArray()) - 150);
+        return "\nRedis: " + shown(texts.get(0).substring(from)) + "\nVarve: " + shown(texts.get(1).substring(from));
+    }
+
     /** Returns the last commands that name one of the first two arguments of a command. */
     private String earlier(List<String> command) {
         List<String> names = command.subList(1, Math.min(3, command.size()));
@@ -198,7 +209,7 @@ final class FamilyComparison {
     }
 
     private static String shown(Object value) {
-        return cut(value instanceof Reply reply ? reply.flat() : value.toString(), 500);
+        return cut(value instanceof Reply reply ? reply.flat() : value.toString(), 300);
     }
 
     private static String cut(String text, int length) {

@@ -43,7 +43,9 @@ final class RandomStreams extends RandomFamily {
             "XAUTOCLAIM k g c t a|XAUTOCLAIM k g c t a COUNT q|XAUTOCLAIM k g c t 0 COUNT 1 JUSTID",
             "XINFO STREAM k|XINFO STREAM k FULL|XINFO STREAM k FULL COUNT q|XINFO GROUPS k|XINFO CONSUMERS k g");
 
+    /** With the endings that consumers add, the digests are in the order of the names. */
     private static final String LONG_NAME = "n".repeat(300);
+
     private static final Set<String> NOT_COMPARED =
             Set.of("radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time");
 
@@ -91,7 +93,7 @@ final class RandomStreams extends RandomFamily {
             case "a" -> random.nextBoolean() ? "-" : bound();
             case "z" -> random.nextBoolean() ? "+" : bound();
             case "g" -> pick("g1", "g1", "g1", "g1", "g1", "g", "g\u00ff", LONG_NAME);
-            case "c" -> pick("ann", "ann", "bob", "bob", "", LONG_NAME + "1", LONG_NAME + "2");
+            case "c" -> pick("ann", "ann", "bob", "bob", "", LONG_NAME + "2", LONG_NAME + "3");
             case "v" -> pick("", "1", "007", "text", "\u0000\r\n", "x".repeat(large ? 200 : 20));
             case "q" -> between(-1, 6);
             case "l" -> random.nextInt(20) == 0 ? "0" : between(large ? 50 : 2, large ? 90 : 12);

@@ -6,6 +6,7 @@ import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.server.resp.RedisSocket.Reply;
+import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,6 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class StreamsAndBitsTest {
 
+    private static final int LIMIT_BYTES = 256 << 10;
+
     private VarveServer server;
     private RedisSocket client;
 
@@ -33,6 +36,7 @@ class StreamsAndBitsTest {
         server = VarveServer.start(ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .store(StoreOptions.defaults().withMaxValueBytes(LIMIT_BYTES).withMaxBatchBytes(LIMIT_BYTES))
                 .build());
         client = new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
     }
@@ -96,8 +100,8 @@ class StreamsAndBitsTest {
 
     @Test
     void aConsumerWithoutCountWorksThroughABacklogThatIsLargerThanAWrite() throws Exception {
-        String key = "backlog" + "k".repeat(4_000); // Each row repeats the key, so few entries are enough.
-        int entries = 2_500;
+        String key = "backlog" + "k".repeat(150); // Each row repeats the key.
+        int entries = 2_000;
         List<List<String>> adds = Collections.nCopies(entries, List.of("XADD", key, "0-*", "f", "v"));
         assertThat(client.callAll(adds).getLast().text()).endsWith(" 0-" + entries);
         call("XGROUP CREATE " + key + " g 0");
@@ -125,8 +129,8 @@ class StreamsAndBitsTest {
                 BITCOUNT bits => :13
                 BITPOS bits 0 1 => :17
                 EXPIRETIME bits => :4000000000
-                SETBIT bits 67108864 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
-                BITFIELD bits SET u8 67108860 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
+                SETBIT bits 2097152 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
+                BITFIELD bits SET u8 2097148 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
                 GETBIT bits 4294967295 => :0
                 BITOP NOT bits bits => :3
                 TTL bits => :-1
@@ -151,12 +155,12 @@ class StreamsAndBitsTest {
         addNumbers("many", 500, 20_000);
 
         expect("""
-                PFCOUNT few => :FEW
-                STRLEN few => :LEN
-                PFCOUNT many => :MANY
+                PFCOUNT few => :1001
+                STRLEN few => :1923
+                PFCOUNT many => :19371
                 STRLEN many => :12304
                 PFMERGE few many => +OK
-                PFCOUNT few => :BOTH
+                PFCOUNT few => :19891
                 PFADD damaged a => :1
                 APPEND damaged x => :22
                 PFCOUNT damaged => -INVALIDOBJ Corrupted HLL object detected
