@@ -165,7 +165,9 @@ public final class Group {
 
     /** Moves the group past the next entry. */
     public void advanceTo(StreamId id) {
-        if (entriesRead != Stream.UNKNOWN && !lastDelivered.isBefore(stream.first()) && !stream.hasHolesFrom(lastDelivered)) {
+        if (entriesRead != Stream.UNKNOWN
+                && !lastDelivered.isBefore(stream.first())
+                && !stream.hasHolesFrom(lastDelivered)) {
             entriesRead++;
         } else if (stream.entriesAdded() > 0) {
             entriesRead = stream.entriesAddedUpTo(id);

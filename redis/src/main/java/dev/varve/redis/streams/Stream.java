@@ -298,7 +298,9 @@ public final class Stream {
         if (entriesAdded == 0 || id.equals(lastId) || (length == 0 && id.isBefore(lastId))) {
             return entriesAdded;
         }
-        if (id.isAfter(first) || !maxDeletedId.isBefore(first) || (!id.equals(StreamId.MIN) && id.isBefore(maxDeletedId))) {
+        if (id.isAfter(first)
+                || !maxDeletedId.isBefore(first)
+                || (!id.equals(StreamId.MIN) && id.isBefore(maxDeletedId))) {
             return UNKNOWN;
         }
         return entriesAdded - length + (id.equals(first) ? 1 : 0);

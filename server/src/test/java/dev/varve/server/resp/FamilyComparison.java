@@ -10,12 +10,12 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.Stream;
 import java.util.Random;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,7 +166,8 @@ final class FamilyComparison {
         if (wanted.text().startsWith("-") || found.text().startsWith("-")) {
             // Redis repeats any bytes of an argument. Varve's errors are printable text, and cut long names.
             String printable = wanted.text().replaceFirst("(?s)(?:[^ -~]|(?<='[^']{128})).*", "");
-            boolean repeatsBytes = !printable.equals(wanted.text()) && found.text().startsWith(printable);
+            boolean repeatsBytes =
+                    !printable.equals(wanted.text()) && found.text().startsWith(printable);
             boolean oldWords = redis70 && mode == Mode.LUA && wanted.text().contains("Redis command");
             return repeatsBytes || (oldWords && found.text().contains("Redis command"));
         }
@@ -194,8 +195,10 @@ final class FamilyComparison {
                 .map(reply -> reply.text().startsWith("-") ? reply : canonical(family.comparable(command, reply)))
                 .map(Reply::flat)
                 .toList();
-        int from = Math.max(0, Arrays.mismatch(texts.get(0).toCharArray(), texts.get(1).toCharArray()) - 150);
-        return "\nRedis: " + shown(texts.get(0).substring(from)) + "\nVarve: " + shown(texts.get(1).substring(from));
+        int from = Math.max(
+                0, Arrays.mismatch(texts.get(0).toCharArray(), texts.get(1).toCharArray()) - 150);
+        return "\nRedis: " + shown(texts.get(0).substring(from)) + "\nVarve: "
+                + shown(texts.get(1).substring(from));
     }
 
     /** Returns the last commands that name one of the first two arguments of a command. */

@@ -110,7 +110,8 @@ class StreamsAndBitsTest {
         for (int calls = 0; delivered < entries && calls < 20; calls++) {
             Reply reply = reply("XREADGROUP GROUP g c STREAMS " + key + " >");
             assertThat(reply.text()).isEqualTo("*1");
-            delivered += reply.elements().getFirst().elements().getLast().elements().size();
+            delivered +=
+                    reply.elements().getFirst().elements().getLast().elements().size();
         }
 
         assertThat(delivered).isEqualTo(entries);

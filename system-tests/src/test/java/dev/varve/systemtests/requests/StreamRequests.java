@@ -3,8 +3,9 @@ package dev.varve.systemtests.requests;
 /** The rows of {@link Requests} for streams, bits and HyperLogLogs. */
 final class StreamRequests {
 
-    /** The first rows make {@code $key} a HyperLogLog and then a stream, so that the others get beyond its type. */
+    /** A delete frees the keys for the next type. */
     static final String REDIS = """
+            WRITE del $key $other
             WRITE pfadd $key <$value>
             READ pfcount <$key>
             WRITE pfmerge $other <$key>
@@ -32,7 +33,7 @@ final class StreamRequests {
             WRITE xsetid $key $text
             WRITE xdel $key <1-1>
             WRITE xtrim $key maxlen 0
-            WRITE unlink $key
+            WRITE del $key
             """;
 
     private StreamRequests() {}
