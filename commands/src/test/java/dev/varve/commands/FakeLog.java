@@ -80,6 +80,13 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     @Nullable
     Function<WriteBatch, FrameEncoder> encoder;
 
+    /** The batch that was applied last. */
+    @Nullable
+    WriteBatch lastBatch;
+
+    /** True while the test itself reads. Nothing fails or happens meanwhile. */
+    boolean quiet;
+
     /** The frames of the last batch that was applied with the encoder. */
     @Nullable
     FrameEncoder lastFrames;
@@ -324,6 +331,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     }
 
     private boolean isCold(byte[] key) {
+        if (quiet) {
+            return false;
+        }
         underLock.run();
         Boolean staysCold = cold.get(key);
         if (staysCold != null && !staysCold) {
@@ -333,6 +343,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     }
 
     private void read() {
+        if (quiet) {
+            return;
+        }
         if (readFailure != null) {
             throw readFailure;
         }
@@ -347,6 +360,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
             return false;
         }
         revision++;
+        lastBatch = next.batch;
         for (Mutation mutation : next.batch.mutations()) {
             switch (mutation) {
                 case Mutation.OfValue put -> {

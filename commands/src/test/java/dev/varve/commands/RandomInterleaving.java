@@ -12,19 +12,24 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.FrameEncoder;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.TreeMap;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * One run of the sequencer in which a seeded generator chooses each step: a command arrives, a write becomes visible or
  * is reported, a write fails with all later ones, a slow run is made, users change, or leadership is lost. Steps also
- * happen during reads, during callbacks, and during the calls under the lock.
+ * happen during reads, during callbacks, and during the calls under the lock. Every third run has collections.
  */
 final class RandomInterleaving {
 
@@ -51,7 +56,17 @@ final class RandomInterleaving {
     private final List<SequencerModel.State> states = new ArrayList<>();
     private int epoch;
 
-    RandomInterleaving(long seed, ExecutorService committer) {
+    /** The changes of the commands that read nothing. Only they may leave rows behind. */
+    private final Set<WriteBatch> plain = Collections.newSetFromMap(new IdentityHashMap<>());
+
+    private final boolean hasCollections;
+    private long strayRows;
+
+    /** @param encoder encodes a batch as a store does */
+    RandomInterleaving(long seed, ExecutorService committer, Function<WriteBatch, FrameEncoder> encoder) {
+        this.hasCollections = seed % 3 == 0;
+        log.encoder = hasCollections ? encoder : null;
+        log.thresholds = RandomSteps.TINY;
         this.random = new Random(seed);
         this.committer = committer;
         boolean tight = chance(10);
@@ -85,12 +100,15 @@ final class RandomInterleaving {
     }
 
     private void noteState() {
-        Map<Byte, SequencerModel.Stored> keys = new TreeMap<>();
+        log.quiet = true;
+        StoredContents contents = StoredContents.read(log);
+        log.quiet = false;
+        if (!plain.contains(log.lastBatch)) {
+            assertThat(contents.strayRows()).as("the rows without a head").isLessThanOrEqualTo(strayRows);
+        }
+        strayRows = contents.strayRows();
         for (Entry entry : log.entries()) {
             long deadline = log.deadline(entry.key());
-            keys.put(
-                    entry.key()[0],
-                    new SequencerModel.Stored(SequencerModel.text(entry.value()), entry.revision(), deadline));
             assertThat(deadline == 0
                             || log.lookupNote(DeadlineRow.of(deadline, entry.key()), false)
                                             .entry()
@@ -98,7 +116,7 @@ final class RandomInterleaving {
                     .as("each deadline has its row")
                     .isTrue();
         }
-        states.add(new SequencerModel.State(keys, log.passedMicros(), log.refused));
+        states.add(new SequencerModel.State(contents.keys(), log.passedMicros(), log.refused));
     }
 
     private void step() {
@@ -236,6 +254,7 @@ final class RandomInterleaving {
             issued.visibleAtAnswer = log.revision();
             inTheMidst();
         };
+        plain.add(command.changes());
         history.add(issued);
         sequencer.submit(issued.command, chance(50) ? Durability.MAJORITY : Durability.ACCEPTED, issued.answer);
     }
@@ -244,6 +263,16 @@ final class RandomInterleaving {
         byte[] key = key();
         byte[] value = VALUES[random.nextInt(VALUES.length)];
         log.timeMicros += random.nextInt(3);
+        if (hasCollections && chance(60)) {
+            Operation steps = new RandomSteps(random.nextLong(), chance(50) ? new byte[1] : key, key);
+            return Commands.transact(
+                    List.of(),
+                    chance(70)
+                            ? List.of(steps)
+                            : Stream.of(List.of(steps), operations(key, value), List.of(steps))
+                                    .flatMap(List::stream)
+                                    .toList());
+        }
         return switch (random.nextInt(20)) {
             case 10, 11 -> Commands.increment(key, random.nextInt(5) - 1);
             case 12, 13 ->

@@ -10,6 +10,7 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -24,6 +25,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -51,8 +53,12 @@ final class SequencerModel {
         }
     }
 
-    /** A key that is stored, perhaps after its deadline. */
-    record Stored(String value, long revision, long deadline) {}
+    /** A key that is stored, perhaps after its deadline. The value of a collection is its {@link ModelRows#text}. */
+    record Stored(KeyType type, String value, long revision, long deadline) {
+        Stored(String value, long revision, long deadline) {
+            this(KeyType.STRING, value, revision, deadline);
+        }
+    }
 
     /** The state at one revision. Keys have one byte. */
     record State(Map<Byte, Stored> keys, long passedMicros, String refused) {}
@@ -64,7 +70,7 @@ final class SequencerModel {
             byte[] next = key;
             for (int i = 0; i < hops; i++) {
                 StoredValue found = view.get(next);
-                int step = 1 + (found == null ? 0 : Math.floorMod(Arrays.hashCode(found.bytes()), keyCount));
+                int step = 1 + (found == null || !found.isString() ? 0 : Math.floorMod(Arrays.hashCode(found.bytes()), keyCount));
                 next = new byte[] {(byte) ((next[0] + step) % keyCount)};
             }
             return new Operation.Add(next, 1).apply(view);
@@ -100,6 +106,10 @@ final class SequencerModel {
             Answer answer = issued.answer;
             String name = "command " + i + " of " + history.size() + " (" + answer + ")";
             assertThat(answer.given).as(name).isTrue();
+            if (answer.failure != null) {
+                assertThat(answer.failure.getCause()).as(name).matches(cause -> cause == null || cause instanceof RejectedExecutionException);
+                assertThat(answer.failure.kind()).as(name).isNotEqualTo(StoreException.Kind.CORRUPTION);
+            }
             if (answer.committed > 0) {
                 assertThat(explained.add(answer.committed)).as(name).isTrue();
                 checkWrite(issued, name);
@@ -126,7 +136,7 @@ final class SequencerModel {
     }
 
     private static boolean isComputed(StoreException failure) {
-        return failure.kind() == StoreException.Kind.NOT_A_NUMBER || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
+        return WrongType.is(failure) || failure.kind() == StoreException.Kind.NOT_A_NUMBER || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
     }
 
     private static boolean endsKeys(Issued issued) {
@@ -220,7 +230,7 @@ final class SequencerModel {
 
     private static String describe(Answer answer) {
         if (answer.failure != null) {
-            return answer.failure.kind().name();
+            return WrongType.is(answer.failure) ? Result.Failure.WRONG_TYPE.name() : answer.failure.kind().name();
         }
         return answer.failedCondition >= 0
                 ? answer.failedCondition + " at " + answer.currentRevision
@@ -229,7 +239,7 @@ final class SequencerModel {
 
     private static String describe(List<Result> results) {
         return results.stream()
-                .map(each -> each.failure() + " " + each.number() + " " + Arrays.toString(each.value()))
+                .map(each -> each.failure() + " " + each.type() + " " + each.number() + " " + (each.value() == null ? "null" : text(each.value())))
                 .toList()
                 .toString();
     }
@@ -240,6 +250,10 @@ final class SequencerModel {
         private final State state;
         private final long revision;
         private final Map<Byte, Stored> keys;
+
+        /** The keys before the command, less the ranges that it has deleted. */
+        private final Map<Byte, Stored> original;
+
         private final Set<Byte> read = new HashSet<>();
         private boolean sawOverdue;
 
@@ -248,6 +262,7 @@ final class SequencerModel {
             this.state = state;
             this.revision = revision;
             this.keys = new TreeMap<>(state.keys);
+            this.original = new TreeMap<>(state.keys);
         }
 
         String run() {
@@ -259,6 +274,9 @@ final class SequencerModel {
             for (int i = 0; i < command.conditions().size(); i++) {
                 Condition condition = command.conditions().get(i);
                 Stored key = live(condition.key());
+                if (condition instanceof Condition.ValueIs && key != null && key.type != KeyType.STRING) {
+                    return Result.Failure.WRONG_TYPE.name();
+                }
                 boolean holds = switch (condition) {
                     case Condition.Exists _ -> key != null;
                     case Condition.Absent _ -> key == null;
@@ -273,8 +291,7 @@ final class SequencerModel {
                 switch (mutation) {
                     case Mutation.OfValue put -> put(put.key(), put.value(), 0);
                     case Mutation.Delete delete -> keys.remove(delete.key()[0]);
-                    case Mutation.DeleteRange delete ->
-                        keys.keySet().removeIf(key -> delete.range().contains(new byte[] {key}));
+                    case Mutation.DeleteRange delete -> deleteKeys(delete.range());
                 }
             }
             List<Result> results = new ArrayList<>();
@@ -303,6 +320,8 @@ final class SequencerModel {
             Stored stored = live(key);
             if (stored == null) {
                 return null;
+            } else if (stored.type != KeyType.STRING) {
+                return StoredValue.withoutBytes(stored.type, stored.deadline);
             }
             byte[] value = stored.value.getBytes(StandardCharsets.ISO_8859_1);
             return new StoredValue(value.length > lengthMax ? new byte[0] : value, stored.deadline);
@@ -319,35 +338,56 @@ final class SequencerModel {
             keys.put(key[0], new Stored(text(value), revision, deadlineMicros));
         }
 
+        /** Deleting a string that has expired writes nothing, so expiry still finds it. */
         @Override
         public void delete(byte[] key) {
-            keys.remove(key[0]);
+            Stored before = original.get(key[0]);
+            if (before != null && before.type == KeyType.STRING && before.deadline != 0 && before.deadline <= state.passedMicros) {
+                keys.put(key[0], before);
+            } else {
+                keys.remove(key[0]);
+            }
         }
 
         @Override
         public void deleteKeys(KeyRange range) {
             keys.keySet().removeIf(key -> range.contains(new byte[] {key}));
+            original.keySet().removeIf(key -> range.contains(new byte[] {key}));
         }
 
         @Override
         public void setDeadline(byte[] key, long deadlineMicros) {
-            keys.put(key[0], new Stored(Objects.requireNonNull(live(key)).value, revision, deadlineMicros));
+            Stored present = Objects.requireNonNull(live(key));
+            keys.put(key[0], new Stored(present.type, present.value, revision, deadlineMicros));
         }
 
         @Override
         public void copyKey(byte[] from, byte[] to) {
             Stored source = Objects.requireNonNull(live(from));
-            keys.put(to[0], new Stored(source.value, revision, source.deadline));
+            keys.put(to[0], new Stored(source.type, source.value, revision, source.deadline));
         }
 
         @Override
         public @Nullable Rows rows(byte[] key) {
-            throw new UnsupportedOperationException();
+            Stored stored = live(key);
+            return stored == null || stored.type == KeyType.STRING
+                    ? null
+                    : new ModelRows(stored.type, stored.value, rows -> store(key, rows, stored.deadline));
         }
 
         @Override
         public Rows create(byte[] key, KeyType type) {
-            throw new UnsupportedOperationException();
+            Rows created = new ModelRows(type, "", rows -> store(key, rows, 0));
+            store(key, created, 0);
+            return created;
+        }
+
+        private void store(byte[] key, Rows rows, long deadline) {
+            if (rows.count() == 0 && rows.type() != KeyType.STREAM) {
+                delete(key);
+            } else {
+                keys.put(key[0], new Stored(rows.type(), ModelRows.text(rows), revision, deadline));
+            }
         }
 
         @Override

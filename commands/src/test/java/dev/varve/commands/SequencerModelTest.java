@@ -3,11 +3,15 @@ package dev.varve.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.RandomInterleaving.Ending;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
+import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Compares random interleavings with a sequential execution. {@code -Dsequencer.seed=N} repeats one of them, and
@@ -16,14 +20,14 @@ import org.junit.jupiter.api.Test;
 final class SequencerModelTest {
 
     @Test
-    void everyAnswerIsThatOfASequentialExecution() {
+    void everyAnswerIsThatOfASequentialExecution(@TempDir Path directory) {
         Long onlySeed = Long.getLong("sequencer.seed");
         long first = onlySeed != null ? onlySeed : 1;
         long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 3000);
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
-        try (ExecutorService committer = Executors.newSingleThreadExecutor()) {
+        try (ExecutorService committer = Executors.newSingleThreadExecutor(); Store encoding = Store.open(directory, StoreOptions.defaults())) {
             for (long seed = first; seed < first + runs; seed++) {
-                run(seed, committer).forEach((ending, count) -> endings.merge(ending, count, Integer::sum));
+                run(seed, committer, encoding).forEach((ending, count) -> endings.merge(ending, count, Integer::sum));
             }
         }
         if (onlySeed == null) {
@@ -34,9 +38,9 @@ final class SequencerModelTest {
         }
     }
 
-    private static Map<Ending, Integer> run(long seed, ExecutorService committer) {
+    private static Map<Ending, Integer> run(long seed, ExecutorService committer, Store encoding) {
         try {
-            return new RandomInterleaving(seed, committer).run();
+            return new RandomInterleaving(seed, committer, encoding.writer()::encode).run();
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError(
                     "repeat with: mvn test -pl commands -am -Dtest=SequencerModelTest"
