@@ -27,6 +27,12 @@ final class PriorState implements ReadCosts {
     /** Copying or encoding so many bytes takes about as long as a read from memory, which is one step. */
     private static final int STEP_BYTES = 256;
 
+    /** The memory that a used key takes here and in the overlay. */
+    private static final int USED_KEY_BYTES = 256;
+
+    /** So many keys count as part of the command itself. */
+    private static final int FREE_KEYS = 1000;
+
     /** For what a stopped command waits. */
     enum Wait {
         /** Its turn: another command is queued on a key that the run uses. */
@@ -110,6 +116,13 @@ final class PriorState implements ReadCosts {
     private final Map<Key, Key> keys = new HashMap<>(4);
     private long stepsLeft;
     private boolean readDisk;
+
+    /** How many keys the command names; -1 until that matters. */
+    private int namedKeys = -1;
+
+    /** The memory for the keys that the operations have computed. */
+    private long computedKeyBytes;
+
     private long diskNanos;
     private long diskSinceNanos;
 
@@ -176,6 +189,9 @@ final class PriorState implements ReadCosts {
     private void read(Key key, Need need) {
         use(key);
         spend(1, 0);
+        if (keys.size() > FREE_KEYS) {
+            countComputedKeys();
+        }
         if (key.writer == null) {
             readApplied(key, need);
         } else if (key.last != null) {
@@ -185,6 +201,21 @@ final class PriorState implements ReadCosts {
             key.value = key.isHead ? null : key.last.value();
         }
         key.exists = key.exists && !hasExpired(key);
+    }
+
+    /** A short command can compute any number of keys, and the run remembers each. */
+    private void countComputedKeys() {
+        namedKeys = namedKeys < 0 ? command.command.keys().size() : namedKeys;
+        long computed = Math.max(0, keys.size() - FREE_KEYS - namedKeys);
+        long computedMax = 2L * state.limits().writeBytesMax() / USED_KEY_BYTES;
+        if (computed > computedMax) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write uses more than " + (FREE_KEYS + computedMax) + " keys that it does not name, which is"
+                            + " the limit for --max-batch-bytes " + state.limits().writeBytesMax() + "; send it in parts");
+        }
+        computedKeyBytes = computed * USED_KEY_BYTES;
+        hold(readBytes);
     }
 
     private void use(HeldKey key) {
@@ -445,7 +476,7 @@ final class PriorState implements ReadCosts {
 
     /** Lets the command hold at least so much memory for values, or stops the run. */
     void hold(long bytes) {
-        if (!memory.tryHold(Objects.requireNonNull(command.valueShare), bytes)) {
+        if (!memory.tryHold(Objects.requireNonNull(command.valueShare), bytes + computedKeyBytes)) {
             throw stop(Wait.MEMORY);
         }
     }

@@ -37,6 +37,7 @@ import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -145,6 +146,8 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     /** The accesses that no sender may make. */
     BiPredicate<Right.Kind, byte[]> forbidden = (right, key) -> false;
 
+    Predicate<KeyRange> forbiddenRanges = range -> false;
+
     long wallAheadMicros;
 
     /** The time of the log. */
@@ -185,6 +188,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
 
     @Override
     public @Nullable StoreException refusal(Command command) {
+        if (command.ranges().stream().anyMatch(forbiddenRanges)) {
+            return new StoreException(StoreException.Kind.NOT_ALLOWED, "may not delete the range");
+        }
         return command.sender().user().equals(refused)
                 ? new StoreException(StoreException.Kind.NOT_ALLOWED, refused + " may not write")
                 : null;
