@@ -212,7 +212,8 @@ final class PriorState implements ReadCosts {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write uses more than " + (FREE_KEYS + computedMax) + " keys that it does not name, which is"
-                            + " the limit for --max-batch-bytes " + state.limits().writeBytesMax() + "; send it in parts");
+                            + " the limit for --max-batch-bytes "
+                            + state.limits().writeBytesMax() + "; send it in parts");
         }
         computedKeyBytes = computed * USED_KEY_BYTES;
         hold(readBytes);

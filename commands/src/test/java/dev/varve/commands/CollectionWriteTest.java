@@ -164,12 +164,14 @@ final class CollectionWriteTest {
         fill(A, 100, 1);
         Answer put = ask(view -> rows(view, A).put(row(500), ONE) ? 1 : 0);
         Answer popped = ask(view -> rows(view, A).delete(row(0)) ? 1 : 0);
-        Answer again = ask(view -> rows(view, A).put(row(500), ONE) || rows(view, A).delete(row(0)) ? 1 : 0);
+        Answer again =
+                ask(view -> rows(view, A).put(row(500), ONE) || rows(view, A).delete(row(0)) ? 1 : 0);
 
         assertThat(pool.size()).isZero();
         assertThat(log.pending()).isEqualTo(3);
         settle();
-        assertThat(List.of(put.counters[0], popped.counters[0], again.counters[0])).containsExactly(1L, 1L, 0L);
+        assertThat(List.of(put.counters[0], popped.counters[0], again.counters[0]))
+                .containsExactly(1L, 1L, 0L);
     }
 
     @Test
@@ -180,7 +182,12 @@ final class CollectionWriteTest {
         log.whileReading = log::commitAll;
         List<Integer> last = new ArrayList<>();
         ask(view -> {
-            rows(view, A).scan(row(98), row(501), false, row -> last.add(ByteBuffer.wrap(row.suffix()).getInt()));
+            rows(view, A)
+                    .scan(
+                            row(98),
+                            row(501),
+                            false,
+                            row -> last.add(ByteBuffer.wrap(row.suffix()).getInt()));
             return 0;
         });
         settle();
@@ -314,7 +321,9 @@ final class CollectionWriteTest {
             view.scanKeys(KeyRange.all(), (key, type) -> seen.add(new String(key, US_ASCII) + " " + type.get()));
         });
         assertThat(seen).containsExactly("a STRING", "b LIST", "d SET", "x2 STRING");
-        assertThat(log.passedMicros()).as("the log has decided that a key is overdue").isEqualTo(6);
+        assertThat(log.passedMicros())
+                .as("the log has decided that a key is overdue")
+                .isEqualTo(6);
     }
 
     @Test

@@ -74,7 +74,8 @@ final class KeyRowsModelTest {
             assertThat(strayRows).as("plain puts have left rows behind").isPositive();
 
             sweep(store, sequencer);
-            assertThat(states.getLast().keys()).isEqualTo(states.get(states.size() - 2).keys());
+            assertThat(states.getLast().keys())
+                    .isEqualTo(states.get(states.size() - 2).keys());
         }
     }
 
@@ -91,7 +92,9 @@ final class KeyRowsModelTest {
             sweeper.start();
             sweeper.sweepNow();
             for (long begin = System.nanoTime(); strayRows > 0; LockSupport.parkNanos(1_000_000)) {
-                assertThat(System.nanoTime() - begin).as("the wait for the sweeper").isLessThan(TimeUnit.MINUTES.toNanos(1));
+                assertThat(System.nanoTime() - begin)
+                        .as("the wait for the sweeper")
+                        .isLessThan(TimeUnit.MINUTES.toNanos(1));
                 boolean more = true;
                 while (more) {
                     more = commit(store) || report();
@@ -113,7 +116,8 @@ final class KeyRowsModelTest {
             case 2 -> Commands.write(new WriteBatch().deleteRange(KeyRange.closed(key(), key())));
             case 3 -> Commands.transact(new Operation.Set(key(), new byte[] {2}));
             case 4 -> Commands.transact(steps(), new Operation.Delete(key(), null), steps());
-            case 5, 6 -> Commands.transact(steps(), new Operation.Copy(key(), key(), random.nextBoolean(), true), steps());
+            case 5, 6 ->
+                Commands.transact(steps(), new Operation.Copy(key(), key(), random.nextBoolean(), true), steps());
             case 7 -> Commands.transact(steps(), random.nextInt(4) == 0 ? new Operation.DeleteAll() : steps(), steps());
             default -> Commands.transact(steps());
         };

@@ -79,7 +79,8 @@ record RandomSteps(long seed, byte[] first, byte[] second) implements Operation 
                 List<String> some = new ArrayList<>();
                 int limit = 1 + random.nextInt(SUFFIXES);
                 byte[] from = random.nextBoolean() ? new byte[0] : suffix;
-                rows.scan(from, suffix(random), random.nextBoolean(), row -> some.add(text(row)) && some.size() < limit);
+                rows.scan(
+                        from, suffix(random), random.nextBoolean(), row -> some.add(text(row)) && some.size() < limit);
                 yield some;
             }
         };

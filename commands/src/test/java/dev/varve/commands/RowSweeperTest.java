@@ -52,7 +52,8 @@ final class RowSweeperTest {
             CollectionChanges.of(unreadable).putHead(damaged, new byte[] {9}, 0);
             CollectionChanges.of(unreadable).putRow(new Generation(damaged, 1).start(), damaged);
             store.write(unreadable, Durability.ACCEPTED);
-            try (LocalSequencer local = new LocalSequencer(store, Runnable::run, ClusterLevel.HIGHEST, RandomSteps.TINY)) {
+            try (LocalSequencer local =
+                    new LocalSequencer(store, Runnable::run, ClusterLevel.HIGHEST, RandomSteps.TINY)) {
                 for (int i = 0; i < 150; i++) { // More than one step.
                     write(local, Commands.transact(new Fill(new byte[] {0, (byte) i})));
                     write(local, Commands.put(new byte[] {0, (byte) i}, damaged));

@@ -70,7 +70,10 @@ final class SequencerModel {
             byte[] next = key;
             for (int i = 0; i < hops; i++) {
                 StoredValue found = view.get(next);
-                int step = 1 + (found == null || !found.isString() ? 0 : Math.floorMod(Arrays.hashCode(found.bytes()), keyCount));
+                int step = 1
+                        + (found == null || !found.isString()
+                                ? 0
+                                : Math.floorMod(Arrays.hashCode(found.bytes()), keyCount));
                 next = new byte[] {(byte) ((next[0] + step) % keyCount)};
             }
             return new Operation.Add(next, 1).apply(view);
@@ -107,7 +110,9 @@ final class SequencerModel {
             String name = "command " + i + " of " + history.size() + " (" + answer + ")";
             assertThat(answer.given).as(name).isTrue();
             if (answer.failure != null) {
-                assertThat(answer.failure.getCause()).as(name).matches(cause -> cause == null || cause instanceof RejectedExecutionException);
+                assertThat(answer.failure.getCause())
+                        .as(name)
+                        .matches(cause -> cause == null || cause instanceof RejectedExecutionException);
                 assertThat(answer.failure.kind()).as(name).isNotEqualTo(StoreException.Kind.CORRUPTION);
             }
             if (answer.committed > 0) {
@@ -136,7 +141,9 @@ final class SequencerModel {
     }
 
     private static boolean isComputed(StoreException failure) {
-        return WrongType.is(failure) || failure.kind() == StoreException.Kind.NOT_A_NUMBER || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
+        return WrongType.is(failure)
+                || failure.kind() == StoreException.Kind.NOT_A_NUMBER
+                || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
     }
 
     private static boolean endsKeys(Issued issued) {
@@ -230,7 +237,9 @@ final class SequencerModel {
 
     private static String describe(Answer answer) {
         if (answer.failure != null) {
-            return WrongType.is(answer.failure) ? Result.Failure.WRONG_TYPE.name() : answer.failure.kind().name();
+            return WrongType.is(answer.failure)
+                    ? Result.Failure.WRONG_TYPE.name()
+                    : answer.failure.kind().name();
         }
         return answer.failedCondition >= 0
                 ? answer.failedCondition + " at " + answer.currentRevision
@@ -239,7 +248,8 @@ final class SequencerModel {
 
     private static String describe(List<Result> results) {
         return results.stream()
-                .map(each -> each.failure() + " " + each.type() + " " + each.number() + " " + (each.value() == null ? "null" : text(each.value())))
+                .map(each -> each.failure() + " " + each.type() + " " + each.number() + " "
+                        + (each.value() == null ? "null" : text(each.value())))
                 .toList()
                 .toString();
     }
@@ -342,7 +352,10 @@ final class SequencerModel {
         @Override
         public void delete(byte[] key) {
             Stored before = original.get(key[0]);
-            if (before != null && before.type == KeyType.STRING && before.deadline != 0 && before.deadline <= state.passedMicros) {
+            if (before != null
+                    && before.type == KeyType.STRING
+                    && before.deadline != 0
+                    && before.deadline <= state.passedMicros) {
                 keys.put(key[0], before);
             } else {
                 keys.remove(key[0]);

@@ -25,7 +25,8 @@ final class SequencerModelTest {
         long first = onlySeed != null ? onlySeed : 1;
         long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 3000);
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
-        try (ExecutorService committer = Executors.newSingleThreadExecutor(); Store encoding = Store.open(directory, StoreOptions.defaults())) {
+        try (ExecutorService committer = Executors.newSingleThreadExecutor();
+                Store encoding = Store.open(directory, StoreOptions.defaults())) {
             for (long seed = first; seed < first + runs; seed++) {
                 run(seed, committer, encoding).forEach((ending, count) -> endings.merge(ending, count, Integer::sum));
             }

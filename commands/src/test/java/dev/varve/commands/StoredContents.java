@@ -31,7 +31,7 @@ record StoredContents(Map<Byte, Stored> keys, long strayRows) {
                 if (key.isHead()) {
                     Rows rows = KeyRows.reading(store, key.key(), Head.decode(key.value()));
                     text = ModelRows.text(rows);
-                    Rows expected = new ModelRows(type, text, unused -> {});
+                    Rows expected = new ModelRows(type, text, _ -> {});
                     assertThat(rows.count()).isEqualTo(expected.count());
                     assertThat(rows.sizeBytes()).isEqualTo(expected.sizeBytes());
                     strayRows -= rows.isSmall() ? outsideTheHead(expected) : rows.count();
