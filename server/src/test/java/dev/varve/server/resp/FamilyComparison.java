@@ -99,14 +99,14 @@ final class FamilyComparison {
                 && command.name().startsWith("b")) {
             return false; // A blocking pop could wait for ever.
         }
-        if (mode == Mode.MULTI && command.arity() == -2 && command.keys().first() == 2 && !hasSubcommand(words)) {
+        if (mode != Mode.PLAIN && command.arity() == -2 && command.keys().first() == 2 && !hasSubcommand(words)) {
             return false;
         }
         byte[][] bytes = words.stream().map(word -> word.getBytes(ISO_8859_1)).toArray(byte[][]::new);
         return IntStream.of(command.keys().indexes(new Arguments(bytes))).noneMatch(key -> bytes[key].length == 0);
     }
 
-    /** Redis checks a subcommand and its number of arguments when it queues it, and Varve when it runs it. */
+    /** Redis checks a subcommand and its number of arguments before a transaction or script calls it. */
     private static boolean hasSubcommand(List<String> words) {
         return switch (words.get(1)) {
             case "CREATE", "SETID" -> words.size() >= 5;
