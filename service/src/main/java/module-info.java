@@ -5,6 +5,7 @@ module dev.varve.service {
     requires transitive dev.varve.replication;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;
+    requires dev.varve.redis;
     requires org.slf4j;
     requires static transitive org.jspecify;
 

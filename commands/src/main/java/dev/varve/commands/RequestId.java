@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.users.User;
 import dev.varve.storage.Mutation;
@@ -161,6 +162,7 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
                             set.key(),
                             set.value(),
                             bytes(set.expiry().micros()));
+                case EncodedOperation encoded when aborts -> add(digest, "Encoded", encoded.encode());
                 default -> throw new IllegalArgumentException("the result of this operation cannot be remembered");
             }
         }

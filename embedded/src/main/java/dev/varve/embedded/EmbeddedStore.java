@@ -6,6 +6,8 @@ import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
@@ -17,12 +19,16 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.ReadThreads;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -32,6 +38,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +57,10 @@ import org.jspecify.annotations.Nullable;
  * <p>No read and no condition sees a key after its deadline, also if that passed while the store was closed. The
  * data are those of a server: {@code varve server} can open the directory when this program has closed it, and the
  * other way round.
+ *
+ * <p>The Redis clients of a server may have stored collections. Reading or incrementing such a key, and a condition on
+ * its value, fail with an exception that {@linkplain StoreException#isWrongType says so}. Ranges leave it out.
+ * {@link #collections} lists these keys. Puts and deletes replace them like others.
  *
  * <p>Thread-safe. Callbacks, and the stages that depend on a future, run on one thread of the store, one after the
  * other. They may write with blocking methods, but must not wait for other callbacks.
@@ -222,7 +233,7 @@ public final class EmbeddedStore extends Store {
     @Override
     public Lookup find(byte[] key) {
         while (true) {
-            Lookup found = super.find(key);
+            Lookup found = ofString(key, () -> super.find(key), Lookup.ABSENT);
             Entry entry = found.entry();
             if (entry == null || !mayBeOverdue(found.deadlineMicros())) {
                 return found;
@@ -236,8 +247,63 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public Lookup lookup(byte[] key) {
-        Lookup found = super.lookup(key);
-        return mayBeOverdue(found.deadlineMicros()) ? Lookup.COLD : found;
+        try {
+            Lookup found = super.lookup(key);
+            return mayBeOverdue(found.deadlineMicros()) ? Lookup.COLD : found;
+        } catch (StoreException e) {
+            if (!e.isWrongType()) {
+                throw e;
+            }
+            return Lookup.COLD; // Its type, and whether it has expired, may need the disk.
+        }
+    }
+
+    /** Reads a string. A collection fails with the name of its type, unless it has expired. */
+    private <T> T ofString(byte[] key, Supplier<T> read, T absent) {
+        while (true) {
+            try {
+                return read.get();
+            } catch (StoreException e) {
+                if (!e.isWrongType()) {
+                    throw e;
+                }
+            }
+            try (Snapshot now = snapshot()) {
+                Stored stored = StoredKeys.of(now).key(key, -1, false);
+                Head head = Head.of(stored);
+                if (head != null) {
+                    throw WrongType.of(key, head.type());
+                } else if (stored == null) {
+                    return absent;
+                }
+            }
+        }
+    }
+
+    /** Returns the type and size of a collection, or null if the key does not exist or holds a string. */
+    public @Nullable StoredCollection collection(byte[] key) {
+        List<StoredCollection> found = collections(KeyRange.closed(key, key), 1);
+        return found.isEmpty() ? null : found.getFirst();
+    }
+
+    /**
+     * Lists the collections of a range in the order of their keys, as of one revision. To continue a list, use
+     * {@link KeyRange#after} with its last key.
+     *
+     * @param limit the maximum number of collections
+     */
+    public List<StoredCollection> collections(KeyRange range, int limit) {
+        List<StoredCollection> found = new ArrayList<>();
+        try (Snapshot now = snapshot();
+                StoredCursor cursor = StoredKeys.of(now).keys(range, Order.ASCENDING, false)) {
+            while (found.size() < limit && cursor.next()) {
+                if (cursor.isHead()) {
+                    Head head = Head.decode(cursor.value());
+                    found.add(new StoredCollection(cursor.key(), head.type().text(), head.size(), cursor.revision()));
+                }
+            }
+        }
+        return found;
     }
 
     @Override
@@ -267,7 +333,7 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public int valueLength(byte[] key) {
-        return keyRevision(key) == 0 ? 0 : super.valueLength(key);
+        return keyRevision(key) == 0 ? 0 : ofString(key, () -> super.valueLength(key), 0);
     }
 
     @Override

@@ -5,12 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.LocalSequencer;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -24,6 +33,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -62,6 +72,61 @@ class EmbeddedStoreTest {
             throw new AssertionError("the write was made");
         } catch (StoreException e) {
             return e.kind();
+        }
+    }
+
+    /** Stores sets with one member as a server would. The second one expires after a minute. */
+    private void storeSets() {
+        Write write = new Write();
+        for (byte[] key : List.of(KEY, OTHER)) {
+            write.add(new NewSet(key));
+        }
+        write.add(new Operation.Expire(OTHER, Expiry.in(60_000_000), Operation.Expire.Deadlines.ALWAYS, null));
+        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+                LocalSequencer sequencer = new LocalSequencer(store, Thread::startVirtualThread)) {
+            CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+            sequencer.submit(write.command(Sender.SYSTEM), Durability.MAJORITY, outcome::complete);
+            assertThat(outcome.join()).isInstanceOf(Outcome.Committed.class);
+        }
+    }
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record NewSet(byte[] key) implements Operation.OnKey {
+        @Override
+        public Result apply(KeyView view) {
+            view.create(key, KeyType.SET).add(bytes("member"), new byte[0]);
+            return Result.of(true);
+        }
+    }
+
+    @Test
+    void aCollectionHasNoValueButCanBeListedAndReplaced() {
+        storeSets();
+        try (EmbeddedStore store = open()) {
+            store.stopSweeps();
+            for (Runnable use : List.<Runnable>of(
+                    () -> store.get(KEY),
+                    () -> store.get(OTHER),
+                    () -> store.valueLength(KEY),
+                    () -> store.increment(KEY, 1),
+                    () -> store.update(new Update().ifValue(KEY, KEY).delete(KEY)))) {
+                assertThatThrownBy(use::run).hasMessageMatching("wrong-type: .* holds a set, not a string");
+            }
+            try (Cursor all = store.range(KeyRange.all(), Order.ASCENDING)) {
+                assertThat(all.next()).isFalse();
+            }
+            assertThat(store.collections(KeyRange.all(), 10))
+                    .extracting(set -> new String(set.key(), UTF_8) + " " + set.type() + " " + set.size())
+                    .containsExactly("key set 1", "other set 1");
+
+            machine.clock().advance(Duration.ofSeconds(61));
+            assertThat(store.get(OTHER)).isNull();
+            assertThat(store.collection(OTHER)).isNull();
+            long revision = Objects.requireNonNull(store.collection(KEY)).revision();
+            assertThat(store.update(new Update().ifRevision(KEY, revision).put(KEY, OTHER))
+                            .applied())
+                    .isTrue();
+            assertThat(store.get(KEY)).isEqualTo(OTHER);
         }
     }
 

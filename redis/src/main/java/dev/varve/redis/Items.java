@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import java.util.List;
 
@@ -20,6 +21,18 @@ import java.util.List;
  * </pre>
  */
 public interface Items {
+
+    /** Returns the items of a type of collection. */
+    static Items of(KeyType type) {
+        return switch (type) {
+            case HASH -> CollectionItems.HASH;
+            case SET -> CollectionItems.SET;
+            case LIST -> CollectionItems.LIST;
+            case ZSET -> CollectionItems.SORTED_SET;
+            case STREAM -> StreamItems.STREAM;
+            case STRING -> throw new IllegalArgumentException("a string has no items");
+        };
+    }
 
     /** Returns the number of members, or of a stream's entries. Reads only the head. */
     long size(Rows rows);

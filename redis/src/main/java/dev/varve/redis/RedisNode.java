@@ -13,6 +13,9 @@ public final class RedisNode implements EncodedOperation.Decoder {
     /** The first byte of an encoded {@link RedisCall}. */
     static final byte CALL = 1;
 
+    /** The first byte of encoded {@link PutItems}. */
+    static final byte PUT_ITEMS = 3;
+
     @Override
     public EncodedOperation decode(byte[] bytes) {
         ByteBuffer in = ByteBuffer.wrap(bytes);
@@ -20,6 +23,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
             byte tag = in.get();
             return switch (tag) {
                 case CALL -> RedisCall.decode(in, this);
+                case PUT_ITEMS -> PutItems.decode(in);
                 default -> throw new IllegalArgumentException("unknown kind of encoded operation: " + tag);
             };
         } catch (BufferUnderflowException | CommandException e) {

@@ -7,24 +7,34 @@ import org.jspecify.annotations.Nullable;
 /** Which entries a range has, and in which order. Immutable. */
 public final class RangeQuery {
 
+    /** What a range shows of collections. */
+    enum Shown {
+        NOTHING,
+        TYPES,
+        ITEMS
+    }
+
     private final KeyRange asked;
     private final KeyRange keys;
     private final Order order;
     private final long limit;
     private final boolean withValues;
+    private final Shown shown;
     private final boolean bounded;
 
-    private RangeQuery(KeyRange asked, KeyRange keys, Order order, long limit, boolean withValues, boolean bounded) {
+    private RangeQuery(
+            KeyRange asked, KeyRange keys, Order order, long limit, boolean withValues, Shown shown, boolean bounded) {
         this.asked = asked;
         this.keys = keys;
         this.order = order;
         this.limit = limit;
         this.withValues = withValues;
+        this.shown = shown;
         this.bounded = bounded;
     }
 
     private static RangeQuery of(KeyRange asked, boolean bounded) {
-        return new RangeQuery(asked, asked, Order.ASCENDING, Long.MAX_VALUE, true, bounded);
+        return new RangeQuery(asked, asked, Order.ASCENDING, Long.MAX_VALUE, true, Shown.NOTHING, bounded);
     }
 
     /** The entries from {@code start} to {@code end}, both inclusive. */
@@ -57,22 +67,32 @@ public final class RangeQuery {
             return this;
         }
         KeyRange rest = order == Order.ASCENDING ? keys.after(key) : keys.before(key);
-        return new RangeQuery(asked, rest, order, limit, withValues, bounded);
+        return new RangeQuery(asked, rest, order, limit, withValues, shown, bounded);
     }
 
     /** The same entries from the last key to the first one. */
     public RangeQuery descending() {
-        return new RangeQuery(asked, keys, Order.DESCENDING, limit, withValues, bounded);
+        return new RangeQuery(asked, keys, Order.DESCENDING, limit, withValues, shown, bounded);
     }
 
     /** The first entries, at most so many. */
     public RangeQuery limit(long entries) {
-        return new RangeQuery(asked, keys, order, entries, withValues, bounded);
+        return new RangeQuery(asked, keys, order, entries, withValues, shown, bounded);
     }
 
     /** The same entries without their values, which are then not read. */
     public RangeQuery keysOnly() {
-        return new RangeQuery(asked, keys, order, limit, false, bounded);
+        return new RangeQuery(asked, keys, order, limit, false, shown, bounded);
+    }
+
+    /** The same entries, and the collections with their types and sizes. Otherwise a range leaves them out. */
+    public RangeQuery withTypes() {
+        return new RangeQuery(asked, keys, order, limit, withValues, Shown.TYPES, bounded);
+    }
+
+    /** The same entries, and the collections with their items. The limit counts keys. */
+    public RangeQuery withItems() {
+        return new RangeQuery(asked, keys, order, limit, withValues, Shown.ITEMS, bounded);
     }
 
     /** True if the range has a prefix, or a start and an end. Others may hold more keys than their author thinks. */
@@ -95,6 +115,10 @@ public final class RangeQuery {
 
     long limit() {
         return limit;
+    }
+
+    Shown shown() {
+        return shown;
     }
 
     boolean withValues() {

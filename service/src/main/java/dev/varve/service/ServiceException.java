@@ -148,7 +148,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     private static ServiceException of(StoreException failure, Kind otherwise) {
-        if (WrongType.is(failure)) {
+        if (failure.isWrongType()) {
             return new ServiceException(Kind.WRONG_TYPE, WrongType.reason(failure), failure);
         }
         Kind kind = switch (failure.kind()) {

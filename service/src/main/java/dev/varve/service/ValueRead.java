@@ -1,11 +1,14 @@
 package dev.varve.service;
 
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.operations.WrongType;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 
 /**
  * A read of one key. Memory alone answers most. Others need the disk, memory for a large value, another replica, or the
@@ -45,10 +48,11 @@ final class ValueRead {
         KeyVersion version = KeyVersion.ABSENT;
         Lookup lookup = Lookup.COLD;
         try {
-            version = known > 0 ? store.lookupKeyVersion(key).orElse(version) : version;
+            version = known > 0 ? version(true) : version;
             lookup = isKnown(version) ? lookup : store.lookup(key);
         } catch (StoreException e) {
-            if (e.kind() != StoreException.Kind.CORRUPTION) { // Otherwise another replica may have the value.
+            // The pool can ask another replica for a damaged value, and read the type of a collection.
+            if (e.kind() != StoreException.Kind.CORRUPTION && !e.isWrongType()) {
                 throw e;
             }
         }
@@ -152,9 +156,31 @@ final class ValueRead {
         if (!lengthOnly && reader.memoryFor(length) > reservedBytes) {
             return () -> hasMemory(length);
         }
-        Lookup found = wherever(revision);
+        Lookup found;
+        try {
+            found = wherever(revision);
+        } catch (StoreException e) {
+            if (!e.isWrongType()) {
+                throw e;
+            }
+            return refuseCollection();
+        }
         requireRight();
         return () -> Reading.guarded(reader, () -> tell(found, revision));
+    }
+
+    /** Returns the step that names the type of the key, unless the key has expired or was replaced meanwhile. */
+    private Runnable refuseCollection() {
+        Stored stored = store.reader().newest().key(key, -1, false);
+        Head head = Head.of(stored);
+        requireRight();
+        return () -> Reading.guarded(reader, () -> {
+            if (stored == null || head == null) {
+                begin();
+            } else if (isLive(stored.revision(), stored.deadlineMicros())) {
+                throw WrongType.of(key, head.type());
+            }
+        });
     }
 
     private int length() {
@@ -167,10 +193,18 @@ final class ValueRead {
 
     private KeyVersion version() {
         try {
-            return store.keyVersion(key);
+            return version(false);
         } catch (StoreException e) {
             return KeyVersion.ABSENT; // As above.
         }
+    }
+
+    /** Returns the version of a string. A collection, and a key that needs the disk in a resident read, have none. */
+    private KeyVersion version(boolean resident) {
+        Stored found = store.reader().newest().find(key, resident);
+        return found == null || found.isCold() || found.isHead()
+                ? KeyVersion.ABSENT
+                : new KeyVersion(found.revision(), found.deadlineMicros());
     }
 
     /** Reads the key here, or from another replica if it is damaged here. */

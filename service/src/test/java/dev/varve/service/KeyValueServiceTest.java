@@ -137,7 +137,7 @@ class KeyValueServiceTest {
         @Override
         public void range(RangeEntries entries, long revision, long lag) {
             try (entries) {
-                while (entries.next()) {
+                while (entries.step() == RangeEntries.Step.STRING) {
                     told.add(new String(entries.key(), US_ASCII) + "=" + new String(entries.value(), US_ASCII));
                 }
             }

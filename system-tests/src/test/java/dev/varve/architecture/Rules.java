@@ -30,10 +30,10 @@ final class Rules {
             Map.entry("embedded", List.of("commands", "storage")),
             Map.entry("backup", List.of("embedded", "commands", "protocol", "storage")),
             Map.entry("replication", List.of("commands", "storage")),
-            Map.entry("service", List.of("replication", "commands", "protocol", "storage")),
+            Map.entry("service", List.of("replication", "redis", "commands", "protocol", "storage")),
             Map.entry("server", List.of("service", "redis", "replication", "commands", "protocol", "storage")),
             Map.entry("client", List.of("protocol")),
-            Map.entry("cli", List.of("server", "backup", "client", "protocol", "storage")),
+            Map.entry("cli", List.of("server", "redis", "backup", "client", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
             Map.entry("bench", List.of("cli", "client", "storage")),
             Map.entry("examples", List.of("storage")));

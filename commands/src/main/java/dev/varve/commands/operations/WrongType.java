@@ -4,12 +4,10 @@ import dev.varve.storage.StoreException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The failure of a request that needs another type of key. The kinds of {@link StoreException} are fixed, so the
- * message begins with a code.
+ * The failure of a request that needs another type of key. It names the type that the key holds.
  */
 public final class WrongType {
 
-    private static final String CODE = "wrong-type: ";
     private static final int SHOWN_BYTES_MAX = 200;
 
     private WrongType() {}
@@ -21,19 +19,12 @@ public final class WrongType {
 
     public static StoreException of(byte[] key, KeyType found, KeyType needed) {
         String shown = new String(key, 0, Math.min(key.length, SHOWN_BYTES_MAX), StandardCharsets.UTF_8);
-        return new StoreException(
-                StoreException.Kind.INVALID_ARGUMENT,
-                CODE + "the key \"" + shown + "\" holds a " + found.text() + ", not a " + needed.text());
-    }
-
-    /** Returns whether a failure is of this kind, also if another node has sent it. */
-    public static boolean is(StoreException failure) {
-        return failure.kind() == StoreException.Kind.INVALID_ARGUMENT
-                && failure.getMessage().startsWith(CODE);
+        return StoreException.wrongType(
+                "the key \"" + shown + "\" holds a " + found.text() + ", not a " + needed.text());
     }
 
     /** Returns the message of such a failure without its code. */
     public static String reason(StoreException failure) {
-        return failure.getMessage().substring(CODE.length());
+        return failure.getMessage().substring(failure.getMessage().indexOf(' ') + 1);
     }
 }

@@ -31,6 +31,7 @@ public final class CommandCodec {
     private static final int INCREMENT = 4;
     private static final int EXPIRING_PUT = 5;
     private static final int TRANSACTION = 6;
+    private static final int ENCODED = 7;
     private static final int COMMITTED = 1;
     private static final int CONDITION_FAILED = 2;
     private static final int FAILED = 3;
@@ -108,6 +109,7 @@ public final class CommandCodec {
                         .shortBytes(set.key())
                         .longBytes(set.value())
                         .i64(set.expiry().micros());
+            case EncodedOperation encoded -> out.u8(ENCODED).longBytes(encoded.encode());
             default -> throw new IllegalArgumentException("nodes send this operation only in a transaction");
         }
     }
@@ -142,6 +144,7 @@ public final class CommandCodec {
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
                 case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
+                case ENCODED -> write.add(decoder.decode(in.longBytes()));
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }

@@ -1,10 +1,12 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.redis.PutItems;
 import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.KeyValueService;
@@ -14,6 +16,8 @@ import dev.varve.service.SizeLimits;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +34,9 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     /** The same for a condition, or a change that the leader computes. */
     private static final int COMPUTED_BYTES = 600;
+
+    /** The same for a string of an item. */
+    private static final int STRING_BYTES = 64;
 
     /** The entries of one batch may take a third of the heap. */
     private static final long ENTRIES_BYTES_MAX = Runtime.getRuntime().maxMemory() / 3;
@@ -150,8 +157,19 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     }
 
     @Override
+    public void itemString(int bytes) {
+        if (bytes > limits.valueBytesMax()) {
+            throw Limits.valueTooLarge(bytes, limits);
+        }
+        count(Integer.BYTES + bytes, STRING_BYTES);
+    }
+
+    @Override
     public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
-        throw malformed("The name \"type\" is unknown here.");
+        add(key, 0, COMPUTED_BYTES);
+        operations.set(write.size());
+        long micros = timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
+        write.add(new PutItems(key, KeyType.valueOf(type.toUpperCase(Locale.ROOT)), part == 0, micros, items));
     }
 
     @Override
@@ -196,7 +214,12 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         if (valueBytes > limits.valueBytesMax()) {
             throw Limits.valueTooLarge(valueBytes, limits);
         }
-        sizeBytes += (long) SizeLimits.CHANGE_BYTES + key.length + valueBytes;
+        count((long) SizeLimits.CHANGE_BYTES + key.length + valueBytes, entryBytes);
+    }
+
+    /** Adds to the size of the write and to its memory. */
+    private void count(long bytes, int entryBytes) {
+        sizeBytes += bytes;
         if (sizeBytes > limits.writeBytesMax()) {
             throw Limits.batchTooLarge(-1, limits);
         }

@@ -19,11 +19,12 @@ final class CountSource implements BodySource {
     @Override
     public boolean fill(ByteBuffer out) {
         for (int i = 0; i < STEP_ENTRIES; i++) {
-            if (!entries.next()) {
+            RangeEntries.Step step = entries.step();
+            if (step == RangeEntries.Step.END) {
                 out.put(AnswerWriter.utf8("{\"count\":" + count + "}\n"));
                 return true;
             }
-            count++;
+            count += step == RangeEntries.Step.NOTHING ? 0 : 1;
         }
         return false;
     }

@@ -35,6 +35,9 @@ final class KeyHandler implements ValueReader, RangeReader {
      */
     private static final long RANGE_BYTES = 512 << 10;
 
+    /** The memory of a range with items. A part of short items takes several times its size as objects. */
+    static final long ITEMS_BYTES = 2 << 20;
+
     /** The answer of {@code GET /range}. */
     static final RangeAnswer ARRAY =
             new RangeAnswer(AnswerWriter.JSON, entries -> new RangeSource(entries, new RangeForm.Array()));
@@ -77,8 +80,14 @@ final class KeyHandler implements ValueReader, RangeReader {
      *
      * @param mediaType the type of the body
      * @param body produces the body
+     * @param memoryBytes the memory that the body needs, besides that for long values
      */
-    record RangeAnswer(String mediaType, Function<RangeEntries, BodySource> body) {}
+    record RangeAnswer(String mediaType, Function<RangeEntries, BodySource> body, long memoryBytes) {
+
+        RangeAnswer(String mediaType, Function<RangeEntries, BodySource> body) {
+            this(mediaType, body, RANGE_BYTES);
+        }
+    }
 
     /** Answers with the entries of a range. */
     void range(Request next, RangeQuery range, ReadTerms terms, RangeAnswer answer) {
@@ -192,7 +201,7 @@ final class KeyHandler implements ValueReader, RangeReader {
             return;
         }
         withMemory(
-                RANGE_BYTES,
+                rangeForm.memoryBytes(),
                 () -> startStream(new AnswerStream(
                         connection, answered, rangeForm.body().apply(entries), rangeForm.mediaType(), lag, -1, true)));
     }

@@ -8,6 +8,7 @@ import static dev.varve.protocol.QueryParameters.COUNT_ONLY;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.END;
 import static dev.varve.protocol.QueryParameters.END64;
+import static dev.varve.protocol.QueryParameters.ITEMS;
 import static dev.varve.protocol.QueryParameters.KEYS_ONLY;
 import static dev.varve.protocol.QueryParameters.LIMIT;
 import static dev.varve.protocol.QueryParameters.PREFIX;
@@ -16,10 +17,13 @@ import static dev.varve.protocol.QueryParameters.REVERSE;
 import static dev.varve.protocol.QueryParameters.START;
 import static dev.varve.protocol.QueryParameters.START64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
+import static dev.varve.protocol.QueryParameters.TYPES;
 
 import dev.varve.commands.Write;
 import dev.varve.protocol.AcceptHeader;
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
+import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
@@ -47,6 +51,8 @@ final class KeysEndpoints {
                             REVERSE,
                             KEYS_ONLY,
                             COUNT_ONLY,
+                            TYPES,
+                            ITEMS,
                             CONSISTENCY,
                             TIMEOUT),
             Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.NONE, KeysEndpoints::delete)
@@ -64,10 +70,21 @@ final class KeysEndpoints {
         RangeQuery directed = parameters.flag(REVERSE) ? bounds.descending() : bounds;
         RangeQuery page =
                 directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));
-        RangeQuery query = keysOnly ? page.keysOnly() : page;
+        boolean items = parameters.flag(ITEMS);
+        if (items && keysOnly) {
+            throw new ProblemException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "The parameter items cannot be combined with keys_only or count_only.",
+                    "Use types=true to list or count collections without their items.");
+        }
+        boolean types = parameters.flag(TYPES);
+        RangeQuery shown = items ? page.withItems() : types ? page.withTypes() : page;
+        RangeQuery query = keysOnly ? shown.keysOnly() : shown;
         ReadTerms terms = parameters.reads();
-        KeyHandler.RangeAnswer answer =
+        KeyHandler.RangeAnswer form =
                 countOnly ? COUNT : page(!keysOnly, parameters.head().accept());
+        KeyHandler.RangeAnswer answer =
+                items ? new KeyHandler.RangeAnswer(form.mediaType(), form.body(), KeyHandler.ITEMS_BYTES) : form;
         return (connection, request, body) -> connection.keys().range(request, query, terms, answer);
     }
 

@@ -15,11 +15,11 @@ interface RangeForm {
     /** Adds what stands before the first entry. */
     void begin();
 
-    /** Adds the present entry. Some are written to {@code out} at once. */
-    void entry(RangeEntries entries, ByteBuffer out);
+    /** Adds the entry that a step has reached. Some are written to {@code out} at once. */
+    void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out);
 
-    /** Adds what stands behind the last entry. */
-    void end(RangeEntries entries);
+    /** Adds what stands behind the last entry. Returns false if that needs further steps, and so further calls. */
+    boolean end(RangeEntries entries);
 
     /** Writes as much of it as fits; returns true if that is all. */
     boolean drain(ByteBuffer out);
@@ -35,13 +35,14 @@ interface RangeForm {
         }
 
         @Override
-        public void entry(RangeEntries entries, ByteBuffer out) {
+        public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
             json.entry(entries.key(), entries.value(), out);
         }
 
         @Override
-        public void end(RangeEntries entries) {
+        public boolean end(RangeEntries entries) {
             json.endArray();
+            return true;
         }
 
         @Override
@@ -69,15 +70,27 @@ interface RangeForm {
         }
 
         @Override
-        public void entry(RangeEntries entries, ByteBuffer out) {
+        public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
             byte[] key = entries.key();
             lastKey = key;
-            json.entry(key, withValues ? entries.value() : null, entries.expiresInMillis(), out);
+            long expiresInMillis = entries.expiresInMillis();
+            switch (step) {
+                case PART -> json.part(key, entries.type().text(), entries.part(), entries.items(), expiresInMillis);
+                case COLLECTION -> json.collection(key, entries.type().text(), entries.size(), expiresInMillis);
+                default -> json.entry(key, withValues ? entries.value() : null, expiresInMillis, out);
+            }
         }
 
         @Override
-        public void end(RangeEntries entries) {
-            json.end(entries.hasMore() ? lastKey : null, entries.token().toString());
+        public boolean end(RangeEntries entries) {
+            RangeEntries.Step beyond = entries.stepBeyond();
+            if (beyond == RangeEntries.Step.NOTHING) {
+                return false;
+            }
+            json.end(
+                    beyond == RangeEntries.Step.END ? null : lastKey,
+                    entries.token().toString());
+            return true;
         }
 
         @Override

@@ -6,10 +6,15 @@ import java.nio.ByteBuffer;
 /** Produces the entries of a range, and reads them while the client receives them. */
 final class RangeSource implements BodySource {
 
+    /** How many steps without output a piece may take, so that other reads have their turn. */
+    private static final int IDLE_STEPS_MAX = 10_000;
+
     private final RangeEntries entries;
     private final RangeForm form;
     private boolean begun;
+    private boolean isAtEnd;
     private boolean ended;
+    private int idleSteps;
 
     /** The size of the long value that is being written or comes next; otherwise 0. */
     private long longValueBytes;
@@ -39,6 +44,10 @@ final class RangeSource implements BodySource {
             if (ended) {
                 return true;
             }
+            if (idleSteps >= IDLE_STEPS_MAX) {
+                idleSteps = 0;
+                return false;
+            }
             if (isLongValueAhead()) {
                 return false;
             }
@@ -55,11 +64,15 @@ final class RangeSource implements BodySource {
     }
 
     private void add(ByteBuffer out) {
-        if (entries.next()) {
-            form.entry(entries, out);
-        } else {
-            form.end(entries);
-            ended = true;
+        RangeEntries.Step step = isAtEnd ? RangeEntries.Step.END : entries.step();
+        switch (step) {
+            case STRING, COLLECTION, PART -> form.entry(entries, step, out);
+            case NOTHING -> idleSteps++;
+            case END -> {
+                isAtEnd = true;
+                ended = form.end(entries);
+                idleSteps++;
+            }
         }
     }
 

@@ -43,6 +43,7 @@ final class WatchHandler implements Watcher {
                             QueryParameters.PREFIX,
                             QueryParameters.PREFIX64,
                             QueryParameters.AFTER,
+                            QueryParameters.TYPES,
                             QueryParameters.HEARTBEAT,
                             QueryParameters.TIMEOUT));
 
@@ -55,6 +56,7 @@ final class WatchHandler implements Watcher {
     private final HttpConnection connection;
     private final Request request;
     private final boolean fromNow;
+    private final boolean withTypes;
     private final long heartbeatNanos;
 
     /** Null until the watch begins, and after its end. */
@@ -82,10 +84,12 @@ final class WatchHandler implements Watcher {
     private long sentNanos;
     private long checkedNanos;
 
-    private WatchHandler(HttpConnection connection, Request request, boolean fromNow, long heartbeatNanos) {
+    private WatchHandler(
+            HttpConnection connection, Request request, boolean fromNow, boolean withTypes, long heartbeatNanos) {
         this.connection = connection;
         this.request = request;
         this.fromNow = fromNow;
+        this.withTypes = withTypes;
         this.heartbeatNanos = heartbeatNanos;
     }
 
@@ -94,9 +98,10 @@ final class WatchHandler implements Watcher {
         RevisionToken after = parameters.after();
         String text = parameters.query().optionalText(QueryParameters.HEARTBEAT);
         Duration heartbeat = text == null ? HEARTBEAT : ParameterText.heartbeat(QueryParameters.HEARTBEAT, text);
+        boolean withTypes = parameters.flag(QueryParameters.TYPES);
         long deadline = parameters.deadlineNanos();
         return (connection, request, body) -> {
-            WatchHandler handler = new WatchHandler(connection, request, after == null, heartbeat.toNanos());
+            WatchHandler handler = new WatchHandler(connection, request, after == null, withTypes, heartbeat.toNanos());
             if (!connection.reader().growLease(WatchPiece.BYTES_MAX)) {
                 connection.fail(
                         request,
@@ -169,7 +174,8 @@ final class WatchHandler implements Watcher {
 
     @Override
     public boolean changed(WatchedWrite write) {
-        byte[] line = write.encoded(each -> WatchLines.whole(incarnation(), each, WatchPiece.BYTES_MAX));
+        byte[] line = write.encoded(
+                withTypes, each -> WatchLines.whole(incarnation(), withTypes, each, WatchPiece.BYTES_MAX));
         if (pendingBytes + line.length > WatchPiece.BYTES_MAX) {
             flush(); // The socket usually takes everything at once.
         }
@@ -288,7 +294,7 @@ final class WatchHandler implements Watcher {
         if (open == null) {
             return;
         }
-        WatchLines encoder = lines == null ? new WatchLines(incarnation()) : lines;
+        WatchLines encoder = lines == null ? new WatchLines(incarnation(), withTypes) : lines;
         lines = encoder;
         if (!inLine) {
             connection.reader().releaseLease(); // A request that holds memory must not wait for more.

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.operations.KeyType;
 import dev.varve.protocol.WatchJson;
 import dev.varve.service.watch.ChangeVisitor;
 import dev.varve.service.watch.WatchedWrite;
@@ -17,12 +18,22 @@ final class WatchLines {
     private static final int ESCAPED_BYTES_MAX = 6;
 
     private final String incarnation;
+    private final boolean withTypes;
     private final WatchJson json = new WatchJson();
 
     private final ChangeVisitor changes = new ChangeVisitor() {
         @Override
         public void put(byte[] key, byte[] value) {
             json.put(key, value);
+        }
+
+        @Override
+        public void collection(byte[] key, KeyType type, long size) {
+            if (withTypes) {
+                json.collection(key, type.text(), size);
+            } else {
+                json.delete(key); // Clients that know only strings must drop their copy of the key.
+            }
         }
 
         @Override
@@ -46,7 +57,8 @@ final class WatchLines {
 
     private int described;
 
-    WatchLines(long incarnation) {
+    WatchLines(long incarnation, boolean withTypes) {
+        this.withTypes = withTypes;
         this.incarnation = Long.toHexString(incarnation) + "-";
     }
 
@@ -86,8 +98,8 @@ final class WatchLines {
     }
 
     /** Returns the whole line of a write; an empty array if it has more than {@code bytesMax} bytes. */
-    static byte[] whole(long incarnation, WatchedWrite write, int bytesMax) {
-        WatchLines lines = new WatchLines(incarnation);
+    static byte[] whole(long incarnation, boolean withTypes, WatchedWrite write, int bytesMax) {
+        WatchLines lines = new WatchLines(incarnation, withTypes);
         long most = LINE_BYTES + ESCAPED_BYTES_MAX * write.bytes();
         ByteBuffer room = ByteBuffer.allocate((int) Math.min(bytesMax, most));
         lines.begin(write);

@@ -1,5 +1,6 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.operations.KeyType;
 import org.jspecify.annotations.Nullable;
 
 /** Receives a change that a watch reports. */
@@ -7,6 +8,13 @@ public interface ChangeVisitor {
 
     /** The value of a key was set. */
     void put(byte[] key, byte[] value);
+
+    /**
+     * A collection was created or changed.
+     *
+     * @param size the number of its members afterwards
+     */
+    void collection(byte[] key, KeyType type, long size);
 
     /** A key was deleted. */
     void delete(byte[] key);

@@ -101,7 +101,7 @@ public final class Watch {
             Changes reader = reader();
             WatchedWrite found = null;
             while (found == null && reader.next(WRITES_MAX)) {
-                found = WatchedWrite.of(reader.position(), reader.changes(), keys);
+                found = WatchedWrite.of(reader.position(), reader.events(), keys);
             }
             checkRights();
             position = reader.position();

@@ -1,6 +1,5 @@
 package dev.varve.service.watch;
 
-import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -144,7 +143,7 @@ final class WatchFeeder implements AutoCloseable {
             }
             while (changes.position() < target) {
                 if (changes.next((int) Math.min(WRITES_MAX, target - changes.position()))) {
-                    add(changes.position(), changes.changes());
+                    add(changes);
                 }
                 if (gatheredBytes > TASK_BYTES_MAX) {
                     sendAll();
@@ -156,9 +155,9 @@ final class WatchFeeder implements AutoCloseable {
         }
     }
 
-    private void add(long revision, List<Change> changes) {
-        groups.forEach(changes, group -> {
-            WatchedWrite write = WatchedWrite.of(revision, changes, group.keys());
+    private void add(Changes changes) {
+        groups.forEach(changes.changes(), group -> {
+            WatchedWrite write = WatchedWrite.of(changes.position(), changes.events(), group.keys());
             if (write != null) {
                 gatheredBytes += Math.min(WatchedWrite.BYTES_MAX, write.bytes());
                 for (Watch watch : group.watches()) {

@@ -1,6 +1,8 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.collections.Head;
 import dev.varve.storage.Change;
+import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,23 +19,27 @@ public final class WatchedWrite {
     private static final int CHANGE_BYTES = 32;
 
     private final long revision;
-    private final List<Change> changes;
+    private final List<Event> events;
 
-    /** The encoded form, which the first watch creates for all. */
+    /** The encoded forms without and with types, which the first watch creates for all. */
     private volatile byte @Nullable [] encoded;
 
-    private WatchedWrite(long revision, List<Change> changes) {
+    private volatile byte @Nullable [] encodedWithTypes;
+
+    private WatchedWrite(long revision, List<Event> events) {
         this.revision = revision;
-        this.changes = changes;
+        this.events = events;
     }
 
     /** The part of a write that concerns a prefix; null if there is none. */
-    static @Nullable WatchedWrite of(long revision, List<Change> changes, KeyRange keys) {
-        List<Change> found = new ArrayList<>(changes.size());
-        for (Change change : changes) {
-            Change part = within(change, keys);
+    static @Nullable WatchedWrite of(long revision, List<Event> events, KeyRange keys) {
+        List<Event> found = new ArrayList<>(events.size());
+        for (Event event : events) {
+            Change part = event instanceof Event.Plain plain ? within(plain.change(), keys) : null;
             if (part != null) {
-                found.add(part);
+                found.add(part instanceof Change.DeleteRange ? new Event.Plain(part) : event);
+            } else if (event instanceof Event.Head head && keys.contains(head.key())) {
+                found.add(head);
             }
         }
         return found.isEmpty() ? null : new WatchedWrite(revision, found);
@@ -66,16 +72,22 @@ public final class WatchedWrite {
     /** The size of its keys and values, and a little for each change. */
     public long bytes() {
         long bytes = 0;
-        for (Change change : changes) {
+        for (Event event : events) {
             bytes += CHANGE_BYTES
-                    + switch (change) {
-                        case Change.Put put -> (long) put.key().length + put.value().length;
-                        case Change.Delete delete -> delete.key().length;
-                        case Change.Expire expire -> expire.key().length;
-                        case Change.DeleteRange deleted -> 0;
-                    };
+                    + (event instanceof Event.Head head
+                            ? head.key().length + head.value().length
+                            : bytes(((Event.Plain) event).change()));
         }
         return bytes;
+    }
+
+    private static long bytes(Change change) {
+        return switch (change) {
+            case Change.Put put -> (long) put.key().length + put.value().length;
+            case Change.Delete delete -> delete.key().length;
+            case Change.Expire expire -> expire.key().length;
+            case Change.DeleteRange deleted -> 0;
+        };
     }
 
     /** The revision of the write. */
@@ -85,12 +97,17 @@ public final class WatchedWrite {
 
     /** The number of changes. */
     public int size() {
-        return changes.size();
+        return events.size();
     }
 
     /** Describes one of the changes. */
     public void describe(int index, ChangeVisitor visitor) {
-        switch (changes.get(index)) {
+        if (events.get(index) instanceof Event.Head changed) {
+            Head head = Head.decode(changed.value());
+            visitor.collection(changed.key(), head.type(), head.size());
+            return;
+        }
+        switch (((Event.Plain) events.get(index)).change()) {
             case Change.Put put -> visitor.put(put.key(), put.value());
             case Change.Delete delete -> visitor.delete(delete.key());
             case Change.Expire expire -> visitor.expire(expire.key());
@@ -102,12 +119,16 @@ public final class WatchedWrite {
         }
     }
 
-    /** Returns the encoded form. If two threads ask for it first, both encode it. */
-    public byte[] encoded(Function<WatchedWrite, byte[]> encoder) {
-        byte[] known = encoded;
+    /** Returns the encoded form with or without types. If two threads ask for it first, both encode it. */
+    public byte[] encoded(boolean withTypes, Function<WatchedWrite, byte[]> encoder) {
+        byte[] known = withTypes ? encodedWithTypes : encoded;
         if (known == null) {
             known = encoder.apply(this);
-            encoded = known;
+            if (withTypes) {
+                encodedWithTypes = known;
+            } else {
+                encoded = known;
+            }
         }
         return known;
     }

@@ -153,13 +153,18 @@ final class Requests {
             READ GET /v1/keys?prefix=$prefix
             READ GET /v1/keys?prefix=$prefix&reverse=true&limit=1&keys_only=true
             READ GET /v1/keys?prefix=$prefix&count_only=true
+            READ GET /v1/keys?prefix=$prefix&types=true
+            READ GET /v1/keys?prefix=$prefix&items=true
             READ GET /v1/watch?prefix=$prefix
+            READ GET /v1/watch?prefix=$prefix&types=true
             ALL_KEYS GET /v1/keys?keys_only=true&limit=1000
             ALL_KEYS GET /v1/keys?count_only=true
             WRITE POST /v1/increment?key=$key
             WRITE POST /v1/batch {"if":[<{"key":"$key","value":"$value"}>],"do":[{"delete":{"key":"$other"}}]}
             WRITE POST /v1/batch {"do":[<{"increment":{"key":"$key"}}>]}
             WRITE POST /v1/batch {"do":[<{"put":{"key":"$key","value":"$value","ttl":"1d"}}>]}
+            WRITE POST /v1/batch {"do":[<{"put":{"key":"$key","type":"hash","items":[["f","$value"]]}}>]}
+            WRITE POST /v1/batch {"do":[{"put":{"key":"$other","type":"list","items":[<"$value">]}}]}
             WRITE POST /v1/batch {"do":[<{"delete":{"key":"$key"}}>]}
             WRITE POST /v1/batch {"do":[<{"deleteRange":{"prefix":"$key"}}>]}
             WRITE POST /batchput {<"$key":"$value">}

@@ -1,0 +1,114 @@
+package dev.varve.redis;
+
+import dev.varve.commands.CommandRights;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.WrongType;
+import dev.varve.storage.StoreException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Stores a part of a collection. An item that the type refuses fails the whole command.
+ *
+ * @param replaces whether the key is replaced. Otherwise the items are added, and a missing key is created
+ * @param timeToLiveMicros 0 unless the key gets a new deadline
+ * @param items see {@link Items}
+ */
+@SuppressWarnings("ArrayRecordComponent") // Never compared.
+public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLiveMicros, List<List<byte[]>> items)
+        implements Operation.OnKey, EncodedOperation {
+
+    @Override
+    public List<byte[]> keysWithValue() {
+        return List.of();
+    }
+
+    @Override
+    public Result apply(KeyView view) {
+        KeyType found = replaces ? null : view.type(key);
+        if (found != null && found != type) {
+            throw WrongType.of(key, found, type);
+        }
+        Rows present = found == null ? null : view.rows(key);
+        Rows rows = present == null ? view.create(key, type) : present;
+        try {
+            Items.of(type).add(rows, items);
+        } catch (CommandException e) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "the " + type.text() + " \"" + CommandRights.shown(key) + "\" cannot take these items: "
+                            + e.reply().replaceFirst("^ERR ", ""));
+        }
+        rows.setFields(rows.fields()); // The key gets a new revision, also if it had all items.
+        if (timeToLiveMicros > 0) {
+            var _ = new Expire(key, Expiry.in(timeToLiveMicros), Expire.Deadlines.ALWAYS, null).apply(view);
+        }
+        return Result.of(true);
+    }
+
+    @Override
+    public long sizeBytes() {
+        long bytes = 0;
+        for (List<byte[]> item : items) {
+            for (byte[] string : item) {
+                bytes += Integer.BYTES + string.length;
+            }
+        }
+        return bytes;
+    }
+
+    @Override
+    public byte[] encode() {
+        int headBytes = 3 + Long.BYTES + 2 * Integer.BYTES + key.length;
+        ByteBuffer out = ByteBuffer.allocate(Math.toIntExact(headBytes + Integer.BYTES * items.size() + sizeBytes()))
+                .put(RedisNode.PUT_ITEMS)
+                .put((byte) type.number())
+                .put((byte) (replaces ? 1 : 0))
+                .putLong(timeToLiveMicros)
+                .putInt(key.length)
+                .put(key)
+                .putInt(items.size());
+        for (List<byte[]> item : items) {
+            out.putInt(item.size());
+            item.forEach(string -> out.putInt(string.length).put(string));
+        }
+        return out.array();
+    }
+
+    static PutItems decode(ByteBuffer in) {
+        KeyType type = KeyType.of(in.get());
+        if (type == null || type == KeyType.STRING) {
+            throw new IllegalArgumentException("forwarded items have no type of collection");
+        }
+        boolean replaces = in.get() != 0;
+        long timeToLiveMicros = in.getLong();
+        byte[] key = string(in);
+        List<List<byte[]>> items = new ArrayList<>();
+        for (int left = in.getInt(); left > 0; left--) {
+            List<byte[]> item = new ArrayList<>(2);
+            for (int strings = in.getInt(); strings > 0; strings--) {
+                item.add(string(in));
+            }
+            items.add(item);
+        }
+        return new PutItems(key, type, replaces, timeToLiveMicros, items);
+    }
+
+    private static byte[] string(ByteBuffer in) {
+        int length = in.getInt();
+        if (length < 0 || length > in.remaining()) {
+            throw new BufferUnderflowException();
+        }
+        byte[] string = new byte[length];
+        in.get(string);
+        return string;
+    }
+}
