@@ -7,6 +7,7 @@ module dev.varve.cli {
     requires dev.varve.backup;
     requires dev.varve.client;
     requires dev.varve.protocol;
+    requires dev.varve.redis;
     requires dev.varve.server;
     requires dev.varve.storage;
     requires info.picocli;

@@ -1,7 +1,7 @@
 package dev.varve.cli;
 
-import dev.varve.client.Entry;
 import dev.varve.client.Keys;
+import dev.varve.client.Listed;
 import dev.varve.client.NotFoundException;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -108,8 +108,8 @@ final class DeleteCommand implements Callable<Integer> {
     /** Shows the first keys with a prefix. Returns false if there are none. */
     private boolean showSome(VarveClient client, byte[] begin) {
         RangeQuery some = RangeQuery.prefix(begin).withKeysOnly().withLimit(KEYS_SHOWN);
-        try (RangeReader reader = client.entries(some)) {
-            for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
+        try (RangeReader reader = client.entriesWithTypes(some)) {
+            for (Listed entry = reader.nextListed(); entry != null; entry = reader.nextListed()) {
                 console.say(quoted(entry.key(), ""));
             }
             return reader.lastKey() != null;

@@ -1,11 +1,19 @@
 package dev.varve.cli;
 
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.client.Listed;
+import dev.varve.protocol.EntriesJson;
+import dev.varve.protocol.ItemsJson;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
@@ -31,16 +39,68 @@ abstract class EntryPrinter {
      */
     static EntryPrinter ofKeys(Console console, @Nullable OutputFormat format, boolean several) {
         return switch (format) {
-            case null -> new Values(console, several, console.outTerminal());
+            case null -> new Values(console, several, false);
             case JSON -> several ? of(console, format, false) : new SingleJson(console.out());
             case TABLE -> of(console, format, false);
-            case RAW -> new Values(console, several, false);
+            case RAW -> new Values(console, several, true);
         };
     }
 
-    abstract void print(Entry entry) throws IOException;
+    /** Prints a string, or a collection without its items. */
+    abstract void print(Listed entry) throws IOException;
+
+    /** Prints a collection with its items. */
+    abstract void print(ItemPages collection) throws IOException;
 
     abstract void close() throws IOException;
+
+    /** Returns the value of a string, or what stands in its place for a collection. */
+    private static byte[] value(Listed listed) {
+        return listed instanceof CollectionInfo collection
+                ? ("(" + CollectionText.summary(collection) + ")").getBytes(StandardCharsets.UTF_8)
+                : ((Entry) listed).value();
+    }
+
+    /** Writes all items as one part, which 'import' takes. */
+    private static void writeJson(JsonGenerator generator, ItemPages collection) {
+        CollectionPart first = collection.first();
+        String key = EntryJson.utf8(first.key());
+        generator.writeStartObject();
+        generator.writeStringProperty(
+                key == null ? EntriesJson.KEY64 : EntriesJson.KEY,
+                key == null ? Base64.getEncoder().encodeToString(first.key()) : key);
+        generator.writeStringProperty(ItemsJson.TYPE, first.type());
+        generator.writeArrayPropertyStart(ItemsJson.ITEMS);
+        for (List<List<byte[]>> items = collection.next(); items != null; items = collection.next()) {
+            items.forEach(item -> EntryJson.writeItem(generator, item));
+        }
+        generator.writeEndArray();
+        EntryJson.writeTtl(generator, first.ttl());
+        generator.writeEndObject();
+    }
+
+    /** Writes a line for each item, with tabs between its strings, which stay as they are. */
+    private static void writeRaw(OutputStream out, ItemPages collection) throws IOException {
+        for (List<List<byte[]>> items = collection.next(); items != null; items = collection.next()) {
+            for (List<byte[]> item : items) {
+                for (int i = 0; i < item.size(); i++) {
+                    out.write(item.get(i));
+                    out.write(i + 1 < item.size() ? '\t' : '\n');
+                }
+            }
+        }
+    }
+
+    /** Prints the type, and below it a line for each item. */
+    private static void printLines(Console console, String heading, ItemPages collection) throws IOException {
+        console.println(heading + "(" + collection.first().type() + ")");
+        int width = CollectionText.width(collection.first().items());
+        for (List<List<byte[]>> items = collection.next(); items != null; items = collection.next()) {
+            for (List<byte[]> item : items) {
+                console.println(CollectionText.line(item, width));
+            }
+        }
+    }
 
     /** A stream that outlives the generator which writes to it. */
     private static final class Unclosed extends java.io.FilterOutputStream {
@@ -71,14 +131,24 @@ abstract class EntryPrinter {
         }
 
         @Override
-        void print(Entry entry) {
-            generator.writeRaw(begun ? ",\n" : "[");
-            begun = true;
+        void print(Listed entry) {
+            begin();
             if (keysOnly) {
                 EntryJson.writeKey(generator, entry.key());
             } else {
-                EntryJson.write(generator, entry);
+                EntryJson.writeListed(generator, entry);
             }
+        }
+
+        @Override
+        void print(ItemPages collection) {
+            begin();
+            writeJson(generator, collection);
+        }
+
+        private void begin() {
+            generator.writeRaw(begun ? ",\n" : "[");
+            begun = true;
         }
 
         @Override
@@ -96,11 +166,19 @@ abstract class EntryPrinter {
         }
 
         @Override
-        void print(Entry entry) throws IOException {
-            try (JsonGenerator generator =
-                    EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), new Unclosed(out))) {
-                EntryJson.write(generator, entry);
-            }
+        void print(Listed entry) throws IOException {
+            print(generator -> EntryJson.writeListed(generator, entry));
+        }
+
+        @Override
+        void print(ItemPages collection) throws IOException {
+            print(generator -> writeJson(generator, collection));
+        }
+
+        private void print(Consumer<JsonGenerator> object) throws IOException {
+            JsonGenerator generator = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), new Unclosed(out));
+            object.accept(generator);
+            generator.close(); // Not after a failure: that would close the brackets of an incomplete collection.
             out.write('\n');
         }
 
@@ -115,18 +193,27 @@ abstract class EntryPrinter {
     private static final class Values extends EntryPrinter {
         private final Console console;
         private final boolean several;
-        private final boolean textOnly;
+        private final boolean raw;
 
-        Values(Console console, boolean several, boolean textOnly) {
+        Values(Console console, boolean several, boolean raw) {
             this.console = console;
             this.several = several;
-            this.textOnly = textOnly;
+            this.raw = raw;
         }
 
         @Override
-        void print(Entry entry) throws IOException {
-            byte[] value = entry.value();
-            if (textOnly && !HexDump.isText(value)) {
+        void print(ItemPages collection) throws IOException {
+            if (raw) {
+                writeRaw(console.out(), collection);
+            } else {
+                printLines(console, "", collection);
+            }
+        }
+
+        @Override
+        void print(Listed entry) throws IOException {
+            byte[] value = value(entry);
+            if (!raw && console.outTerminal() && !HexDump.isText(value)) {
                 HexDump.print(console, value);
                 return;
             }
@@ -152,11 +239,16 @@ abstract class EntryPrinter {
         }
 
         @Override
-        void print(Entry entry) throws IOException {
+        void print(ItemPages collection) throws IOException {
+            writeRaw(out, collection);
+        }
+
+        @Override
+        void print(Listed entry) throws IOException {
             out.write(entry.key());
             if (!keysOnly) {
                 out.write('\t');
-                out.write(entry.value());
+                out.write(value(entry));
             }
             out.write('\n');
         }
@@ -177,6 +269,7 @@ abstract class EntryPrinter {
         private final boolean keysOnly;
         private final List<Row> sample = new ArrayList<>();
         private int keyWidth;
+        private boolean hasCollections;
 
         Table(Console console, boolean keysOnly) {
             this.console = console;
@@ -184,11 +277,20 @@ abstract class EntryPrinter {
         }
 
         @Override
-        void print(Entry entry) throws IOException {
+        void print(ItemPages collection) throws IOException {
+            if (!sample.isEmpty()) {
+                printSample();
+            }
+            hasCollections = true;
+            printLines(console, Printable.of(collection.first().key()) + " ", collection);
+        }
+
+        @Override
+        void print(Listed entry) throws IOException {
             Row row = new Row(
                     Printable.of(entry.key()),
-                    Integer.toString(entry.value().length),
-                    Printable.of(entry.value(), VALUE_CHARS_MAX));
+                    entry instanceof Entry string ? Integer.toString(string.value().length) : "-",
+                    Printable.of(value(entry), VALUE_CHARS_MAX));
             if (keyWidth > 0) {
                 print(row);
             } else {
@@ -222,7 +324,7 @@ abstract class EntryPrinter {
 
         @Override
         void close() throws IOException {
-            if (keyWidth == 0) {
+            if (keyWidth == 0 && !(hasCollections && sample.isEmpty())) {
                 printSample();
             }
         }

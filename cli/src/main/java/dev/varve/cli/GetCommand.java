@@ -1,8 +1,15 @@
 package dev.varve.cli;
 
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.Keys;
+import dev.varve.client.Listed;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.ErrorCode;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -18,9 +25,12 @@ import picocli.CommandLine.Parameters;
         description = {
             "Prints the value of a key, byte for byte as it was stored.",
             "With several keys, a line end follows each value.",
+            "A hash, set, list, sorted set or stream is printed with a line for each item.",
             "Exit code 3: at least one key does not exist. The others are printed."
         })
 final class GetCommand implements Callable<Integer> {
+
+    private static final int TERMINAL_ITEMS = 1000;
 
     private final Console console;
 
@@ -41,23 +51,31 @@ final class GetCommand implements Callable<Integer> {
                             + " that is not text in hexadecimal.")
     private @Nullable OutputFormat format;
 
+    @Option(
+            names = "--limit",
+            paramLabel = "N",
+            description = "Maximum number of items of a collection; 0 for all. Default: " + TERMINAL_ITEMS
+                    + " on a terminal, else all.")
+    private @Nullable Long limit;
+
     GetCommand(Console console) {
         this.console = console;
     }
 
     @Override
     public Integer call() throws IOException {
+        if (limit != null && limit < 0) {
+            throw new Usage("--limit must not be negative.");
+        }
         List<byte[]> decoded = names.stream().map(keys::decode).toList();
         EntryPrinter printer = EntryPrinter.ofKeys(console, format, decoded.size() > 1);
         int found = 0;
         try (VarveClient client = connection.connect()) {
             for (byte[] key : decoded) {
-                byte[] value = client.get(key);
-                if (value == null) {
-                    console.say("varve: The key " + Keys.show(key) + " does not exist.");
-                } else {
-                    printer.print(new Entry(key, value));
+                if (print(client, key, printer)) {
                     found++;
+                } else {
+                    console.say("varve: The key " + Keys.show(key) + " does not exist.");
                 }
             }
         }
@@ -65,5 +83,43 @@ final class GetCommand implements Callable<Integer> {
             printer.close();
         }
         return found == decoded.size() ? ExitCode.OK : ExitCode.NOT_FOUND;
+    }
+
+    /** Returns false if the key does not exist. */
+    private boolean print(VarveClient client, byte[] key, EntryPrinter printer) throws IOException {
+        byte[] value;
+        try {
+            value = client.get(key);
+        } catch (RefusedException e) {
+            if (!e.code().equals(ErrorCode.WRONG_TYPE.code())) {
+                throw e;
+            }
+            return printCollection(client, key, printer);
+        }
+        if (value != null) {
+            printer.print(new Entry(key, value));
+        }
+        return value != null;
+    }
+
+    private boolean printCollection(VarveClient client, byte[] key, EntryPrinter printer) throws IOException {
+        long asked = limit != null ? limit : console.outTerminal() ? TERMINAL_ITEMS : 0;
+        try (RangeReader reader = client.entriesWithItems(RangeQuery.between(key, key))) {
+            Listed found = reader.nextListed();
+            if (found instanceof CollectionPart first) {
+                ItemPages items = new ItemPages(first, reader, asked == 0 ? Long.MAX_VALUE : asked);
+                printer.print(items);
+                if (items.isCut()) {
+                    CollectionInfo whole = client.collection(key);
+                    console.out().flush();
+                    console.say("These are the first " + asked + " items of " + Keys.show(key)
+                            + (whole == null ? "" : " (" + CollectionText.summary(whole) + ")")
+                            + ". --limit 0 prints all.");
+                }
+            } else if (found != null) { // A string has replaced it meanwhile.
+                printer.print(found);
+            }
+            return found != null;
+        }
     }
 }

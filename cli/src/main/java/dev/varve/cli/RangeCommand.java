@@ -1,6 +1,6 @@
 package dev.varve.cli;
 
-import dev.varve.client.Entry;
+import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
@@ -18,6 +18,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Lists or counts entries in the order of their keys' bytes, from one snapshot.",
             "Without bounds it lists all entries. 'export' writes them to files.",
+            "A collection has its type and size in place of a value. 'get' prints its items.",
             "-o raw prints key, tab, value and line end, without escapes. -o json prints an array, as the"
                     + " server does."
         })
@@ -81,7 +82,7 @@ final class RangeCommand implements Callable<Integer> {
         query = keysOnly ? query.withKeysOnly() : query;
         try (VarveClient client = connection.connect()) {
             if (countOnly) {
-                printCount(client.count(query));
+                printCount(client.countWithTypes(query));
             } else {
                 print(client, query);
             }
@@ -94,9 +95,9 @@ final class RangeCommand implements Callable<Integer> {
     }
 
     private void print(VarveClient client, RangeQuery query) throws IOException {
-        try (RangeReader reader = client.entries(query)) {
+        try (RangeReader reader = client.entriesWithTypes(query)) {
             EntryPrinter printer = EntryPrinter.of(console, output.format(), keysOnly);
-            for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
+            for (Listed entry = reader.nextListed(); entry != null; entry = reader.nextListed()) {
                 printer.print(entry);
             }
             printer.close();

@@ -1,9 +1,11 @@
 package dev.varve.cli;
 
 import dev.varve.client.ClientOptions;
+import dev.varve.client.CollectionInfo;
 import dev.varve.client.Entry;
 import dev.varve.client.InterruptedAnswerException;
 import dev.varve.client.LineReader;
+import dev.varve.client.Listed;
 import dev.varve.client.OverloadedException;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -40,7 +42,8 @@ import picocli.CommandLine.Option;
             "A program that applies all lines in their order has a copy. If the connection breaks, the command continues"
                     + " on the next server of --url. If no server has the changes that it missed, it prints a deletion"
                     + " of the whole prefix and then all entries again.",
-            "The lines have the form of GET /v1/watch. Those of entries have no revision."
+            "The lines have the form of GET /v1/watch. Those of entries have no revision. A collection has its type and"
+                    + " size in place of a value."
         })
 final class WatchCommand implements Callable<Integer> {
 
@@ -160,7 +163,7 @@ final class WatchCommand implements Callable<Integer> {
                 .with(
                         QueryParameters.HEARTBEAT,
                         Math.clamp(heartbeat.toMillis(), HEARTBEAT_MILLIS_MIN, HEARTBEAT_MILLIS_MAX) + "ms");
-        try (LineReader lines = client.lines(target.text())) {
+        try (LineReader lines = open(client, target)) {
             answered = true;
             away = false;
             for (String line = lines.next(); line != null; line = lines.next()) {
@@ -190,17 +193,32 @@ final class WatchCommand implements Callable<Integer> {
         }
     }
 
+    private static LineReader open(VarveClient client, RequestTarget watch) {
+        try {
+            return client.lines(watch.with(QueryParameters.TYPES, "true").text());
+        } catch (RefusedException e) {
+            if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())) {
+                throw e;
+            }
+            return client.lines(watch.text()); // An older server has no collections.
+        }
+    }
+
     /** Prints all entries, in place of whatever the reader has, and returns their revision. */
     private String printEntries(VarveClient client, byte[] begin) throws IOException {
         WatchJson json = new WatchJson();
         KeyRange range = KeyRange.prefix(begin);
-        try (RangeReader entries = client.range(RangeQuery.prefix(begin))) {
+        try (RangeReader entries = client.entriesWithTypes(RangeQuery.prefix(begin))) {
             json.beginWrite(null);
             json.deleteRange(begin, range.end());
             print(json);
-            for (Entry entry = entries.nextEntry(); entry != null; entry = entries.nextEntry()) {
+            for (Listed entry = entries.nextListed(); entry != null; entry = entries.nextListed()) {
                 json.beginWrite(null);
-                json.put(entry.key(), entry.value());
+                if (entry instanceof CollectionInfo collection) {
+                    json.collection(entry.key(), collection.type(), collection.size());
+                } else {
+                    json.put(entry.key(), ((Entry) entry).value());
+                }
                 print(json);
             }
             String revision = entries.revision();

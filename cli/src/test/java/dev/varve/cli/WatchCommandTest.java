@@ -45,10 +45,12 @@ class WatchCommandTest {
             assertThat(shell.out()).isEqualTo(ENTRIES + PUT + DELETE + ENTRIES + PUT);
             assertThat(first.watchQueries)
                     .containsExactly(
-                            "prefix=a%2F&after=7-1&heartbeat=10000ms", "prefix=a%2F&after=7-5&heartbeat=10000ms");
+                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true",
+                            "prefix=a%2F&after=7-5&heartbeat=10000ms&types=true");
             assertThat(second.watchQueries)
                     .containsExactly(
-                            "prefix=a%2F&after=7-2&heartbeat=10000ms", "prefix=a%2F&after=7-1&heartbeat=10000ms");
+                            "prefix=a%2F&after=7-2&heartbeat=10000ms&types=true",
+                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true");
         }
     }
 
@@ -77,7 +79,8 @@ class WatchCommandTest {
             assertThat(shell.out()).isEqualTo(DELETE);
             shell.run("watch", "--url", server.url(), "--after", "now");
             assertThat(shell.out()).isEqualTo(PUT);
-            assertThat(server.watchQueries).containsExactly("after=7-3&heartbeat=10000ms", "heartbeat=10000ms");
+            assertThat(server.watchQueries)
+                    .containsExactly("after=7-3&heartbeat=10000ms&types=true", "heartbeat=10000ms&types=true");
         }
         assertThat(shell.run("watch", "--url", server.url())).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("No server answers");

@@ -4,8 +4,8 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.KeyEncoding;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
-import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.UnreachableException;
@@ -119,8 +119,8 @@ final class KeySearch implements AutoCloseable {
     /** Adds the keys that can be typed in this encoding, and returns how many there were. */
     private int add(RangeQuery query, KeyEncoding encoding, List<String> found) {
         int count = 0;
-        try (RangeReader reader = client().entries(query)) {
-            for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
+        try (RangeReader reader = client().entriesWithTypes(query)) {
+            for (Listed entry = reader.nextListed(); entry != null; entry = reader.nextListed()) {
                 String key = encoding == KeyEncoding.UTF8 ? text(entry.key()) : encoding.encode(entry.key());
                 if (key != null) {
                     found.add(key);

@@ -32,6 +32,8 @@ import picocli.CommandLine.Parameters;
             "In a directory or zip file, the path of a file is its key. Keys that are not safe paths"
                     + " (absolute, with '..', not UTF-8 in a zip file, or 'app/db' beside 'app') are skipped and"
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",
+            "Only NDJSON keeps hashes, sets, lists, sorted sets and streams. The other formats skip and report them,"
+                    + " and the exit code is 1.",
             "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not."
         })
 public final class ExportCommand implements Callable<Integer> {

@@ -1,13 +1,18 @@
 package dev.varve.cli.transfer;
 
 import dev.varve.cli.Progress;
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.Keys;
+import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a range and hands its entries to a sink; reads on behind the last one when the server was away. One thread. */
@@ -30,6 +35,14 @@ final class Exporter {
     private int snapshots;
     private byte @Nullable [] lastKey;
 
+    /** Whether the present request has brought a whole key. */
+    private boolean answered;
+
+    /** The key of a collection of which more parts may follow, or null. After an outage it is written again. */
+    private byte @Nullable [] begun;
+
+    private long begunBytes;
+
     Exporter(VarveClient client, Outage outage, Progress progress, byte[] prefix, boolean stale) {
         this.client = client;
         this.outage = outage;
@@ -46,6 +59,7 @@ final class Exporter {
                 copy(rest, sink);
                 return;
             } catch (VarveException e) {
+                answered = false;
                 outage.pauseOrThrow(e);
                 rest = lastKey == null ? range : range.withAfter(lastKey);
             }
@@ -53,13 +67,37 @@ final class Exporter {
     }
 
     private void copy(RangeQuery range, Sink sink) throws IOException {
-        try (RangeReader reader = stale ? client.staleEntries(range) : client.entries(range)) {
-            Entry entry = reader.nextEntry();
-            outage.answered(); // Not before: anybody may answer 200, and something else than entries.
+        try (RangeReader reader = open(range, sink)) {
+            Listed listed = reader.nextListed();
             snapshots++;
-            for (; entry != null; entry = reader.nextEntry()) {
-                byte[] name = prefix.length == 0 ? entry.key() : Prefix.strip(prefix, entry.key());
-                String refusal = sink.write(new Entry(name, entry.value(), entry.ttl()));
+            byte[] broken = begun;
+            if (broken != null && !(listed instanceof CollectionPart && Arrays.equals(listed.key(), broken))) {
+                // The collection is gone. An empty first part makes an import drop what was written of it.
+                sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null));
+                begun = null;
+            }
+            for (; listed != null; listed = reader.nextListed()) {
+                write(listed, sink);
+            }
+            endCollection();
+            outage.answered();
+        }
+    }
+
+    private RangeReader open(RangeQuery range, Sink sink) {
+        if (sink.keepsCollections()) {
+            return stale ? client.staleEntriesWithItems(range) : client.entriesWithItems(range);
+        }
+        return stale ? client.staleEntriesWithTypes(range) : client.entriesWithTypes(range);
+    }
+
+    private void write(Listed listed, Sink sink) throws IOException {
+        if (!Arrays.equals(listed.key(), begun)) {
+            endCollection();
+        }
+        switch (listed) {
+            case Entry entry -> {
+                String refusal = sink.write(new Entry(name(entry.key()), entry.value(), entry.ttl()));
                 if (refusal == null) {
                     written++;
                     writtenBytes += entry.value().length;
@@ -67,10 +105,42 @@ final class Exporter {
                 } else {
                     refuse(entry.key(), refusal);
                 }
-                lastKey = entry.key();
+                done(entry.key());
                 progress.step(entry.value().length);
             }
+            case CollectionInfo collection -> {
+                refuse(collection.key(), "it holds a " + collection.type() + ", which only NDJSON can keep");
+                done(collection.key());
+            }
+            case CollectionPart part -> {
+                sink.write(new CollectionPart(name(part.key()), part.type(), part.part(), part.items(), part.ttl()));
+                begun = part.key();
+                begunBytes = (part.part() == 0 ? 0 : begunBytes) + part.sizeBytes();
+                progress.step(part.sizeBytes());
+            }
         }
+    }
+
+    private void endCollection() {
+        if (begun != null) {
+            written++;
+            writtenBytes += begunBytes;
+            done(begun);
+            begun = null;
+        }
+    }
+
+    /** Only a whole key ends an outage. Otherwise a collection that always breaks off would be read for ever. */
+    private void done(byte[] key) {
+        lastKey = key;
+        if (!answered) {
+            answered = true;
+            outage.answered();
+        }
+    }
+
+    private byte[] name(byte[] key) {
+        return prefix.length == 0 ? key : Prefix.strip(prefix, key);
     }
 
     private void refuse(byte[] key, String reason) {
@@ -89,7 +159,7 @@ final class Exporter {
         return writtenBytes;
     }
 
-    /** Entries whose keys cannot be names in the sink. */
+    /** Keys that the sink cannot keep. */
     long refused() {
         return refused;
     }

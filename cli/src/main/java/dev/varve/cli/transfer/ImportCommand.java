@@ -33,6 +33,7 @@ import picocli.CommandLine.Option;
             "An entry is {\"key\":..,\"value\":..}, or has key64 and value64 in base64. Entries follow"
                     + " each other, or are in an array. In CSV, the columns have these names. The key of a file is"
                     + " its path.",
+            "A hash, set, list, sorted set or stream has \"type\", \"part\" and \"items\", as 'export' writes it.",
             "A key with a \"ttl\", such as \"30s\", expires after this time.",
             "To continue an interrupted import, repeat the command. A journal records what the server has"
                     + " acknowledged."

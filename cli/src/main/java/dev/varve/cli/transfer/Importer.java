@@ -4,6 +4,8 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
+import dev.varve.client.CollectionPart;
+import dev.varve.client.ConditionFailedException;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
 import dev.varve.client.PutOptions;
@@ -21,6 +23,9 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
@@ -28,7 +33,8 @@ import tools.jackson.core.ObjectWriteContext;
 
 /**
  * Sends the items of a source, several requests at once. Items go in batches, since a batch costs the server
- * hardly more than a put. The last one of several items with the same key wins, also over interruptions.
+ * hardly more than a put. The last one of several items with the same key wins, also over interruptions. The
+ * parts of a collection go one after the other: see {@link PartSequence}.
  *
  * <p>One thread calls {@link #run}; the workers of the {@link Flight} are virtual threads.
  */
@@ -53,6 +59,15 @@ final class Importer {
     /** Whether the server is of 0.1.0, whose only batches are those of text without a time to live. */
     private volatile boolean hasOnlyTextBatches;
 
+    /** Whether the server is of a version without collections. */
+    private volatile boolean hasOnlyStrings;
+
+    /** The sequences of the parts in flight, by the ordinals of the parts. */
+    private final Map<Long, PartSequence> sequences = new ConcurrentHashMap<>();
+
+    /** The sequence that the next item of the source may continue. Only the thread of the source uses it. */
+    private @Nullable PartSequence open;
+
     /**
      * What was done.
      *
@@ -76,7 +91,7 @@ final class Importer {
 
         /** Whether {@code /batchput}, which servers of all versions have, can store it. */
         boolean isPlainText() {
-            return valueText != null && item.ttl() == null;
+            return valueText != null && item.ttl() == null && item.part() == null;
         }
     }
 
@@ -111,6 +126,10 @@ final class Importer {
                     sourceFailure = e; // What was read before is sent.
                     break;
                 }
+                if (open != null && (item == null || !open.continuesWith(item))) {
+                    journal.acknowledge(open.close());
+                    open = null;
+                }
                 if (item == null) {
                     journal.checkEnd(count);
                     break;
@@ -120,10 +139,13 @@ final class Importer {
                     probeKey = item.key();
                 }
                 if (!journal.contains(item)) {
-                    flight.add(item);
+                    add(item);
                     continue;
                 }
-                if (skipped++ >= nextSample && !journal.mayHaveEnded(item, now())) {
+                CollectionPart part = item.part();
+                boolean beginsKey =
+                        part == null || (part.part() == 0 && !part.items().isEmpty());
+                if (beginsKey && skipped++ >= nextSample && !journal.mayHaveEnded(item, now())) {
                     nextSample += sampleEvery;
                     checkPresence(item);
                 }
@@ -139,6 +161,19 @@ final class Importer {
             checkStore(probeKey); // The server may have come back from an outage with an empty directory.
         }
         return new Result(sent.get(), sentBytes.get(), skipped, refused.get());
+    }
+
+    private void add(Item item) {
+        if (item.part() != null) {
+            open = open == null ? new PartSequence(item.key()) : open;
+            open.add();
+            sequences.put(item.ordinal(), open);
+        }
+        flight.add(item);
+    }
+
+    private PartSequence sequence(Item item) {
+        return Objects.requireNonNull(sequences.get(item.ordinal()), "a part in flight has a sequence");
     }
 
     private static Instant now() {
@@ -182,6 +217,9 @@ final class Importer {
                 }
                 break;
             } catch (VarveException e) {
+                if (e instanceof RefusedException refusal && refusal.code().equals(ErrorCode.WRONG_TYPE.code())) {
+                    return;
+                }
                 outage.pauseOrThrow(e);
             }
         }
@@ -204,7 +242,12 @@ final class Importer {
     private void send(List<Item> items) throws IOException {
         List<Ready> batch = new ArrayList<>(items.size());
         for (Item item : items) {
-            byte[] value = read(item);
+            CollectionPart part = item.part();
+            if (part != null && (part.part() > 0 || hasOnlyStrings)) {
+                putAlone(item, part);
+                continue;
+            }
+            byte[] value = part == null ? read(item) : new byte[0];
             if (value != null) {
                 batch.add(Ready.of(item, value));
             }
@@ -233,6 +276,11 @@ final class Importer {
 
     /** Stores the entries, or parts of them if the server refuses the whole, so that only the wrong one is left out. */
     private void put(List<Ready> entries) throws IOException {
+        Item first = entries.getFirst().item();
+        if (entries.size() == 1 && first.part() != null) {
+            putAlone(first, first.part());
+            return;
+        }
         boolean isPlainText = entries.stream().allMatch(Ready::isPlainText);
         if (entries.size() > 1 && !isPlainText && hasOnlyTextBatches) {
             for (Ready entry : entries) {
@@ -247,10 +295,7 @@ final class Importer {
                 } else if (isPlainText) {
                     client.putBatch(json(entries));
                 } else {
-                    WriteBatch batch = new WriteBatch();
-                    entries.forEach(entry -> batch.put(
-                            entry.item().key(), entry.value(), entry.item().ttl()));
-                    client.write(batch);
+                    write(entries);
                 }
                 outage.answered();
                 acknowledged(entries);
@@ -280,6 +325,64 @@ final class Importer {
         }
     }
 
+    private void write(List<Ready> entries) {
+        WriteBatch batch = new WriteBatch();
+        for (Ready entry : entries) {
+            Item item = entry.item();
+            if (item.part() == null) {
+                batch.put(item.key(), entry.value(), item.ttl());
+            } else {
+                batch.put(item.part());
+            }
+        }
+        String revision = client.write(batch).revision();
+        for (Ready entry : entries) {
+            Item item = entry.item();
+            if (item.part() != null) {
+                sequence(item).written(item.part(), revision);
+            }
+        }
+    }
+
+    /** Stores a part of a collection by a request of its own. */
+    private void putAlone(Item item, CollectionPart part) throws IOException {
+        PartSequence sequence = sequence(item);
+        String what = "the " + part.type() + " " + Keys.show(item.key());
+        try {
+            if (sequence.isRefused()) {
+                remove(List.of(item));
+                return;
+            } else if (!hasOnlyStrings) {
+                sequence.send(part, client, outage);
+                acknowledged(List.of(Ready.of(item, new byte[0])));
+                return;
+            }
+        } catch (RefusedException e) {
+            if (e.status() >= 500) {
+                throw e;
+            }
+            if (!knowsNoCollections(e)) {
+                sequence.refuse();
+                refuse(
+                        item,
+                        e instanceof ConditionFailedException
+                                ? "Another client has changed " + what + " during its import, so it is incomplete."
+                                : "The server refused part " + part.part() + " of " + what + ": " + e.getMessage(),
+                        e);
+                return;
+            }
+            hasOnlyStrings = true;
+        }
+        sequence.refuse();
+        skip(item, "Skipping " + what + ": this server is too old for collections. Upgrade it.");
+    }
+
+    private static boolean knowsNoCollections(RefusedException refusal) {
+        return refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code())
+                || (refusal.code().equals(ErrorCode.MALFORMED_BODY.code())
+                        && String.valueOf(refusal.getMessage()).contains("\"type\" is unknown"));
+    }
+
     private void put(Ready entry) {
         Item item = entry.item();
         if (item.ttl() == null) {
@@ -303,23 +406,42 @@ final class Importer {
 
     private void acknowledged(List<Ready> entries) throws IOException {
         List<Item> items = entries.stream().map(Ready::item).toList();
-        journal.acknowledge(items);
-        flight.remove(items);
+        List<Item> whole = new ArrayList<>(items.size());
+        for (Item item : items) {
+            if (item.part() == null) {
+                sent.incrementAndGet();
+                whole.add(item);
+            } else {
+                sent.addAndGet(sequence(item).isNew() ? 1 : 0);
+                sentBytes.addAndGet(item.part().sizeBytes());
+                whole.addAll(sequence(item).acknowledge(item));
+            }
+        }
+        journal.acknowledge(whole);
+        remove(items);
         for (Ready entry : entries) {
             progress.step(entry.item().steps());
             sentBytes.addAndGet(entry.value().length);
         }
-        sent.addAndGet(entries.size());
+    }
+
+    private void remove(List<Item> items) {
+        items.forEach(item -> sequences.remove(item.ordinal()));
+        flight.remove(items);
     }
 
     private void refuse(Item item, String message, @Nullable RefusedException refusal) {
         if (!keepGoing) {
             throw new Failure(message + " Use --keep-going to import the others.", refusal);
         }
+        skip(item, message);
+    }
+
+    private void skip(Item item, String message) {
         if (refused.incrementAndGet() <= REFUSALS_SHOWN_MAX) {
             progress.say(message);
         }
-        flight.remove(List.of(item));
+        remove(List.of(item));
     }
 
     private static void rethrow(@Nullable Throwable failure) throws IOException {

@@ -1,9 +1,11 @@
 package dev.varve.cli.transfer;
 
 import dev.varve.cli.Failure;
+import dev.varve.client.CollectionPart;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param checksum changes with the key, and with the value or the time at which its file was changed
  * @param ttl the time after which the key ends; null if it does not end
  * @param value reads the value; another thread than that of the source may call it
+ * @param part what the item has in place of a value if it is a part of a collection; else null
  */
 record Item(
         long ordinal,
@@ -25,11 +28,17 @@ record Item(
         long steps,
         int checksum,
         @Nullable Duration ttl,
-        Value value) {
+        Value value,
+        @Nullable CollectionPart part) {
+
+    /** What a member of a collection adds to a write, besides its strings. */
+    private static final int MEMBER_BYTES = 64;
+
+    private static final Value NO_VALUE = () -> new byte[0];
 
     /** An item whose key does not end. */
     Item(long ordinal, byte[] key, long valueBytes, long steps, int checksum, Value value) {
-        this(ordinal, key, valueBytes, steps, checksum, null, value);
+        this(ordinal, key, valueBytes, steps, checksum, null, value, null);
     }
 
     /** An item whose value is at hand. */
@@ -41,7 +50,27 @@ record Item(
         if (ttl != null) {
             crc.update(ttl.toString().getBytes(StandardCharsets.US_ASCII));
         }
-        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value);
+        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null);
+    }
+
+    /** A part of a collection. */
+    static Item of(long ordinal, CollectionPart part, long steps) {
+        CRC32C crc = new CRC32C();
+        crc.update(part.key());
+        crc.update((part.type() + part.part() + part.ttl()).getBytes(StandardCharsets.US_ASCII));
+        for (List<byte[]> item : part.items()) {
+            for (byte[] string : item) {
+                crc.update(string);
+                crc.update(0);
+            }
+        }
+        long bytes = part.sizeBytes() + (long) MEMBER_BYTES * part.items().size();
+        return new Item(ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part);
+    }
+
+    /** What the journal needs of this item. */
+    Item withoutContents() {
+        return new Item(ordinal, key, valueBytes, steps, checksum, NO_VALUE);
     }
 
     /** A part of the source that is no entry, although what follows may be some. */

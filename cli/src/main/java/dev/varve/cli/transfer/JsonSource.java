@@ -2,9 +2,13 @@ package dev.varve.cli.transfer;
 
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.client.Listed;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -17,7 +21,8 @@ import tools.jackson.core.exc.UnexpectedEndOfInputException;
 
 /**
  * Entries as JSON objects, {@code {"key":..,"value":..}}, maybe with {@code ttl}: one after another or in an array, on
- * one line or several, also compressed with gzip. Or the output of etcdctl. The ordinal is the number of the entry.
+ * one line or several, also compressed with gzip. An object may also be a part of a collection. Or the output of
+ * etcdctl. The ordinal is the number of the object.
  */
 final class JsonSource implements Source {
 
@@ -29,6 +34,11 @@ final class JsonSource implements Source {
 
     private boolean inArray;
     private long next;
+
+    /** The key and number of the last part of a collection. */
+    private byte @Nullable [] partsKey;
+
+    private long lastPart;
 
     /** @param emptyValues whether the output of etcdctl may lack all values */
     JsonSource(SourceText text, byte[] prefix, boolean emptyValues) throws IOException {
@@ -50,12 +60,12 @@ final class JsonSource implements Source {
 
     @Override
     public @Nullable Item next() throws IOException {
-        Entry entry;
+        Listed entry;
         int line = 1;
         try {
             if (etcd != null) {
-                entry = etcd.next(parser);
-                return entry == null ? null : item(entry);
+                Entry listed = etcd.next(parser);
+                return listed == null ? null : item(listed);
             }
             JsonToken token = parser.nextToken();
             while (token == (inArray ? JsonToken.END_ARRAY : JsonToken.START_ARRAY)) {
@@ -66,7 +76,7 @@ final class JsonSource implements Source {
             if (token == null) {
                 return null;
             }
-            entry = EntryJson.readEntry(parser);
+            entry = EntryJson.readListed(parser);
         } catch (EntryJson.MalformedEntryException e) {
             throw malformed(line, e.getMessage(), e);
         } catch (JacksonIOException e) {
@@ -76,7 +86,23 @@ final class JsonSource implements Source {
             TokenStreamLocation at = e instanceof UnexpectedEndOfInputException ? null : e.getLocation();
             throw malformed(at == null ? line : at.getLineNr(), ErrorMessage.json(e), e);
         }
-        return item(entry);
+        return switch (entry) {
+            case Entry string -> item(string);
+            case CollectionPart part -> item(part, line);
+            case CollectionInfo _ ->
+                throw malformed(line, "the collection has no \"items\". List it with items=true, or export it", null);
+        };
+    }
+
+    private Item item(CollectionPart part, int line) {
+        if (part.part() > 0 && Arrays.equals(part.key(), partsKey) && part.part() != lastPart + 1) {
+            throw malformed(line, "part " + part.part() + " of a collection follows part " + lastPart, null);
+        }
+        partsKey = part.key();
+        lastPart = part.part();
+        byte[] key = Prefix.add(prefix, part.key());
+        return Item.of(
+                next++, new CollectionPart(key, part.type(), part.part(), part.items(), part.ttl()), text.advance());
     }
 
     private Item item(Entry entry) {
@@ -98,7 +124,7 @@ final class JsonSource implements Source {
         return etcd == null || etcd.isWhole();
     }
 
-    private Failure malformed(int line, @Nullable String why, Exception cause) {
+    private Failure malformed(int line, @Nullable String why, @Nullable Exception cause) {
         String form = next > 0
                 ? ""
                 : " Import takes JSON objects {\"key\":\"..\",\"value\":\"..\"}, one after another or in an array;"

@@ -1,5 +1,6 @@
 package dev.varve.cli.transfer;
 
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import java.io.FilterOutputStream;
@@ -59,6 +60,19 @@ final class NdjsonSink implements Sink {
         generator.writeRaw('\n');
         writing = false;
         return null;
+    }
+
+    @Override
+    public boolean keepsCollections() {
+        return true;
+    }
+
+    @Override
+    public void write(CollectionPart part) {
+        writing = true;
+        EntryJson.writeListed(generator, part);
+        generator.writeRaw('\n');
+        writing = false;
     }
 
     /** Whether JSON would need more characters for the text, as each control character takes six. */

@@ -74,6 +74,11 @@ record RedisAddress(
         return decoded.toString(UTF_8);
     }
 
+    /** The same server and user, with this database. */
+    RedisAddress withDatabase(int number) {
+        return new RedisAddress(tls, host, port, number, user, password);
+    }
+
     /** The same server, and another of its databases. */
     String other(String otherDatabase) {
         return String.format(

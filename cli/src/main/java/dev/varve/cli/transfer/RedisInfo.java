@@ -21,6 +21,10 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
 
     private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
     private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
+    private static final Pattern EXPIRING_FIELDS = Pattern.compile("(subexpiry|keys_with_volatile_items)=[1-9]");
+
+    /** A version in the reply to {@code HELLO} that is older than 7.4. */
+    private static final Pattern OLD_VERSION = Pattern.compile("[0-6]\\.|7\\.[0-3]\\.");
 
     /** Asks the server. */
     static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
@@ -66,6 +70,23 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
                     + " Wait until INFO shows master_link_status:up, or import from the master. If the master is lost,"
                     + " send the replica REPLICAOF NO ONE.");
         }
+    }
+
+    /** Returns the numbers of the databases that have keys. */
+    List<Integer> databases() {
+        return fields.keySet().stream()
+                .filter(name -> name.matches("db[0-9]{1,9}"))
+                .map(name -> Integer.valueOf(name.substring("db".length())))
+                .toList();
+    }
+
+    /** Whether fields of hashes may expire in this database. Redis 7.4 and Valkey 9 count such hashes. */
+    boolean fieldsMayExpire() {
+        String counts = fields.get("db" + address.database());
+        return counts == null
+                ? fields.containsKey("version")
+                        && !OLD_VERSION.matcher(fields.get("version")).lookingAt()
+                : EXPIRING_FIELDS.matcher(counts).find();
     }
 
     /** Names the other databases that have keys, a sentence each. */

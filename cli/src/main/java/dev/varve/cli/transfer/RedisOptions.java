@@ -42,6 +42,12 @@ final class RedisOptions {
     private @Nullable String match;
 
     @Option(
+            names = "--all-databases",
+            description = "Redis: import every database into the one with the same number. The keys of database 3 get"
+                    + " the prefix @redis-db/3/.")
+    private boolean allDatabases;
+
+    @Option(
             names = CERTIFICATE,
             paramLabel = "FILE",
             description = "Redis: client certificate (PEM) for rediss://, followed by the intermediate ones.")
@@ -55,7 +61,19 @@ final class RedisOptions {
 
     /** Whether any option was given. */
     boolean isGiven() {
-        return match != null || certificate != null || key != null;
+        return match != null || allDatabases || certificate != null || key != null;
+    }
+
+    /**
+     * Whether every database is read.
+     *
+     * @throws Usage if the address names one
+     */
+    boolean allDatabases(RedisAddress address) {
+        if (allDatabases && address.database() != 0) {
+            throw new Usage("Use --all-databases or the number of a database, not both.");
+        }
+        return allDatabases;
     }
 
     /** The pattern of the keys; null for all. */

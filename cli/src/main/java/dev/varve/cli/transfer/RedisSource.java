@@ -5,8 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.cli.Durations;
 import dev.varve.cli.Failure;
 import dev.varve.cli.transfer.RedisConnection.Refusal;
-import dev.varve.client.Keys;
+import dev.varve.client.CollectionPart;
+import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
+import dev.varve.redis.Database;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
@@ -18,35 +20,39 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The strings of a Redis database, which may change meanwhile: keys that are there all the time come at least once.
+ * The keys of a Redis database, which may change meanwhile: keys that are there all the time come at least once.
  *
  * <p>Keys come in pages of {@code SCAN}. The types and lengths of a page are asked for together, then values in groups
  * of bounded size, each value in one transaction with the time that its key has left. If the connection breaks, it goes
- * on at the same cursor, which another process of Redis would not understand.
+ * on at the same cursor, which another process of Redis would not understand. {@link RedisCollections} reads the keys
+ * that are not strings.
  *
- * <p>The masters of a cluster are read one after the other. Before and after each scan, the server must show that it
- * has all its keys: see {@link RedisInfo#requireData} and {@link RedisCluster#requireSameSlots}.
+ * <p>The masters of a cluster are read one after the other, as are several databases. Before and after each scan, the
+ * server must show that it has all its keys: see {@link RedisInfo#requireData} and
+ * {@link RedisCluster#requireSameSlots}.
  */
 final class RedisSource implements Source {
 
     private static final int PAGE_KEYS = 1000;
     private static final int GROUP_BYTES_MAX = 1 << 20;
     private static final int GROUP_KEYS_MAX = 200;
-    private static final int NAMED_MAX = 5;
     private static final Duration PAUSE = Duration.ofMillis(250);
 
     /** In place of the type of a key that the user may not read. */
     private static final String FORBIDDEN = "forbidden";
 
+    /** In place of the type of a key that has got another one. */
+    private static final String CHANGED = "changed";
+
     /** The reply to {@code PTTL} if the key does not exist. */
-    private static final long NO_KEY = -2;
+    static final long NO_KEY = -2;
 
     /** Opens a connection. */
     interface Connector {
@@ -59,6 +65,7 @@ final class RedisSource implements Source {
     private final RedisAddress address;
     private final Connector connector;
     private final byte @Nullable [] match;
+    private final boolean allDatabases;
     private final byte[] prefix;
     private final Duration wait;
     private final Ticker ticker;
@@ -82,15 +89,14 @@ final class RedisSource implements Source {
     private long next;
     private long steps;
 
-    private final Map<String, Long> others = new TreeMap<>();
-    private final List<String> named = new ArrayList<>();
-    private long forbidden;
-    private final List<String> namedForbidden = new ArrayList<>();
+    private final Omissions omissions = new Omissions();
+    private final RedisCollections collections = new RedisCollections(omissions, this::add);
 
     /**
      * Connects.
      *
      * @param match the pattern of the keys; null for all
+     * @param allDatabases whether to read every database, each into the same database of Varve
      * @param wait how long Redis may be away, once it was there
      * @param say tells people when it is
      */
@@ -98,6 +104,7 @@ final class RedisSource implements Source {
             RedisAddress address,
             Connector connector,
             byte @Nullable [] match,
+            boolean allDatabases,
             byte[] prefix,
             Duration wait,
             Ticker ticker,
@@ -105,6 +112,7 @@ final class RedisSource implements Source {
         this.address = address;
         this.connector = connector;
         this.match = match;
+        this.allDatabases = allDatabases;
         this.prefix = prefix;
         this.wait = wait;
         this.ticker = ticker;
@@ -113,7 +121,14 @@ final class RedisSource implements Source {
         try {
             info = RedisInfo.of(redis, address);
             cluster = info.isInCluster() ? RedisCluster.of(redis, address) : null;
-            nodes.addAll(cluster == null ? List.of(address) : cluster.masters().keySet());
+            for (RedisAddress node :
+                    cluster == null ? List.of(address) : cluster.masters().keySet()) {
+                nodes.add(node);
+                if (allDatabases) {
+                    begin(node);
+                    nodes.addAll(otherDatabases(node));
+                }
+            }
             // Each node is checked before anything is imported. The connection stays with the first one.
             for (RedisAddress node : nodes.reversed()) {
                 begin(node);
@@ -126,6 +141,24 @@ final class RedisSource implements Source {
             close();
             throw e;
         }
+    }
+
+    /** Returns the further databases with keys. A user who may not send {@code INFO} finds only the usual ones. */
+    private List<RedisAddress> otherDatabases(RedisAddress node) throws IOException {
+        SortedSet<Integer> numbers = new TreeSet<>(info.databases());
+        for (int number = 1; number < Database.COUNT; number++) {
+            if (redis.ask("SELECT", "" + number) instanceof Refusal refusal) {
+                if (refusal.message().startsWith("NOPERM")) {
+                    throw RedisConnection.refused(refusal);
+                }
+                break;
+            }
+            if (!Long.valueOf(0).equals(redis.ask("DBSIZE"))) {
+                numbers.add(number);
+            }
+        }
+        redis.ask("SELECT", "0");
+        return numbers.tailSet(1).stream().map(node::withDatabase).toList();
     }
 
     private RedisConnection connect(RedisAddress node) {
@@ -167,7 +200,7 @@ final class RedisSource implements Source {
 
     private void requireAllKeys(RedisInfo now) throws IOException {
         if (cluster != null) {
-            cluster.requireSameSlots(redis, now.address());
+            cluster.requireSameSlots(redis, now.address().withDatabase(address.database()));
         }
         now.requireData();
     }
@@ -205,10 +238,19 @@ final class RedisSource implements Source {
 
     @Override
     public List<String> remarks() {
-        return cluster == null
-                ? info.otherDatabases()
-                : List.of("This is a Redis Cluster. Import reads its "
-                        + cluster.masters().size() + " masters.");
+        if (cluster != null) {
+            return List.of("This is a Redis Cluster. Import reads its "
+                    + cluster.masters().size() + " masters.");
+        }
+        if (!allDatabases) {
+            return info.otherDatabases();
+        }
+        return nodes.stream()
+                .map(RedisAddress::database)
+                .filter(number -> number >= Database.COUNT)
+                .map(number -> "Varve has no database " + number + ". Its keys are imported below " + Database.PREFIX
+                        + number + "/, where SELECT does not reach them.")
+                .toList();
     }
 
     @Override
@@ -220,6 +262,8 @@ final class RedisSource implements Source {
             try {
                 if (!waiting.isEmpty()) {
                     read();
+                } else if (!collections.isEmpty()) {
+                    collections.read(redis, hasTransactions, info.fieldsMayExpire());
                 } else if (!isScanned) {
                     scan();
                 } else {
@@ -263,6 +307,8 @@ final class RedisSource implements Source {
         for (int i = 0; i < keys.size(); i++) {
             if (types.get(i).equals("string")) {
                 waiting.add(new Sized(keys.get(i), lengths.get(i)));
+            } else if (ItemsJson.TYPES.contains(types.get(i))) {
+                collections.add(keys.get(i), types.get(i));
             } else {
                 leaveOut(keys.get(i), types.get(i));
             }
@@ -273,18 +319,11 @@ final class RedisSource implements Source {
 
     private void leaveOut(byte[] key, String type) {
         steps++;
-        if (type.equals("none")) {
-            return; // It has ended.
-        }
-        List<String> examples = named;
-        if (type.equals(FORBIDDEN)) {
-            forbidden++;
-            examples = namedForbidden;
-        } else {
-            others.merge(type, 1L, Long::sum);
-        }
-        if (examples.size() < NAMED_MAX) {
-            examples.add(Keys.show(key));
+        switch (type) {
+            case "none" -> {} // It has ended.
+            case FORBIDDEN -> omissions.add(Omissions.Reason.FORBIDDEN, key);
+            case CHANGED -> omissions.add(Omissions.Reason.CHANGED, key);
+            default -> omissions.addType(type, key);
         }
     }
 
@@ -301,7 +340,7 @@ final class RedisSource implements Source {
         }
         if (group.getFirst().bytes() > StoreOptions.VALUE_BYTES_BOUND) {
             Sized huge = waiting.removeFirst();
-            items.add(new Item(next++, Prefix.add(prefix, huge.key()), huge.bytes(), 1, 0, () -> new byte[0]));
+            items.add(new Item(next++, key(huge.key()), huge.bytes(), 1, 0, () -> new byte[0]));
             return;
         }
         for (Sized string : group) {
@@ -351,30 +390,53 @@ final class RedisSource implements Source {
             return;
         }
         if (value instanceof Refusal refusal && refusal.message().startsWith("WRONGTYPE")) {
-            leaveOut(key, "changed");
+            leaveOut(key, CHANGED);
             return;
         }
         checked(value);
-        if (!(checked(millisLeft) instanceof Long millis)) {
-            throw new Failure("Redis answers PTTL in another form.");
-        }
-        if (!(value instanceof byte[] bytes) || millis == NO_KEY) {
+        Duration ttl = timeToLive(millisLeft);
+        if (!(value instanceof byte[] bytes) || Long.valueOf(NO_KEY).equals(millisLeft)) {
             leaveOut(key, "none");
             return;
         }
-        byte[] whole = Prefix.add(prefix, key);
-        if (whole.length == 0) {
-            items.add(Item.unreadable(next++, 1, "Redis has an empty key, which Varve does not take."));
-            return;
+        byte[] whole = key(key);
+        items.add(whole.length == 0 ? emptyKey() : Item.of(next++, whole, bytes, ttl, 1 + steps));
+        steps = 0;
+    }
+
+    private void add(CollectionPart part) {
+        byte[] whole = key(part.key());
+        CollectionPart renamed = new CollectionPart(whole, part.type(), part.part(), part.items(), part.ttl());
+        if (whole.length > 0) {
+            items.add(Item.of(next++, renamed, (part.part() == 0 ? 1 : 0) + steps));
+            steps = 0;
+        } else if (part.part() == 0) {
+            items.add(emptyKey());
         }
-        Duration ttl = millis < 0
+    }
+
+    private Item emptyKey() {
+        return Item.unreadable(next++, 1, "Redis has an empty key, which Varve does not take.");
+    }
+
+    /** Returns the key in Varve for a key of the database that is being read. */
+    private byte[] key(byte[] name) {
+        int database = allDatabases ? info.address().database() : 0;
+        byte[] key = Prefix.add(prefix, name);
+        return database == 0 ? key : Prefix.add((Database.PREFIX + database + "/").getBytes(UTF_8), key);
+    }
+
+    /** Returns the time to live in a reply to {@code PTTL}; null if there is none. */
+    static @Nullable Duration timeToLive(@Nullable Object reply) {
+        if (!(checked(reply) instanceof Long millis)) {
+            throw new Failure("Redis answers PTTL in another form.");
+        }
+        return millis < 0
                 ? null
                 : Duration.ofMillis(Math.clamp(
                         millis,
                         ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis(),
                         ParameterText.TIME_TO_LIVE_MAX.toMillis()));
-        items.add(Item.of(next++, whole, bytes, ttl, 1 + steps));
-        steps = 0;
     }
 
     private static @Nullable Object checked(@Nullable Object reply) {
@@ -412,23 +474,12 @@ final class RedisSource implements Source {
 
     @Override
     public boolean isWhole() {
-        return others.isEmpty() && forbidden == 0;
+        return omissions.isEmpty();
     }
 
     @Override
     public List<String> findings() {
-        List<String> findings = new ArrayList<>();
-        if (!others.isEmpty()) {
-            List<String> counts = new ArrayList<>();
-            others.forEach((type, count) -> counts.add(count + " " + type));
-            findings.add("Left out, because they are not strings: " + String.join(", ", counts) + ", such as "
-                    + String.join(", ", named) + ".");
-        }
-        if (forbidden > 0) {
-            findings.add("Left out, because this user may not read them: " + forbidden + " keys, such as "
-                    + String.join(", ", namedForbidden) + ". Select the user's own keys with --match.");
-        }
-        return findings;
+        return omissions.findings();
     }
 
     @Override

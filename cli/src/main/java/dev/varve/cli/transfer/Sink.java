@@ -1,5 +1,6 @@
 package dev.varve.cli.transfer;
 
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +11,16 @@ interface Sink extends AutoCloseable {
     /** Keeps an entry, or returns why one with this key cannot be kept here. Keys come in ascending order. */
     @Nullable
     String write(Entry entry) throws IOException;
+
+    /** Whether it takes the parts of collections. */
+    default boolean keepsCollections() {
+        return false;
+    }
+
+    /** Keeps a part of a collection, if it {@linkplain #keepsCollections takes them}. */
+    default void write(CollectionPart part) throws IOException {
+        throw new UnsupportedOperationException("this format has no collections");
+    }
 
     /** Whether it keeps the times after which keys end. */
     boolean keepsTtl();

@@ -80,7 +80,8 @@ final class SourceOptions {
             return redis(console, connection, wait, prefixBytes);
         }
         if (redis.isGiven()) {
-            throw new Usage("--match, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
+            throw new Usage(
+                    "--match, --all-databases, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
         }
         Path path = Path.of(source);
         if (!source.equals("-") && !Files.exists(path)) {
@@ -119,6 +120,7 @@ final class SourceOptions {
                 address,
                 node -> RedisConnection.open(node, tls, connection.timeout()),
                 redis.match(),
+                redis.allDatabases(address),
                 prefixBytes,
                 wait,
                 console.ticker(),

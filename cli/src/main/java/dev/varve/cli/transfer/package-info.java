@@ -8,7 +8,8 @@
  * {@link dev.varve.cli.transfer.Sink}.
  *
  * <p>Both outlive a restart of the server: a put is repeated until it is acknowledged (which does no harm, as it is the
- * same put), a range is read on behind its last key.
+ * same put), a range is read on behind its last key. {@link dev.varve.cli.transfer.PartSequence} does the same for the
+ * parts of a collection, which must not be added twice.
  */
 @NullMarked
 package dev.varve.cli.transfer;

@@ -1,32 +1,42 @@
 package dev.varve.cli.transfer;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
+import dev.varve.client.WriteBatch;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
@@ -147,7 +157,7 @@ class RedisImportTest {
     }
 
     @Test
-    void stringsComeWithTheirExpiryAndOtherTypesAreNamed() throws Exception {
+    void stringsComeWithTheirExpiry() throws Exception {
         RedisAddress address = startRedis();
         try (RedisConnection filling = connect(address)) {
             for (int i = 0; i < 3000; i++) {
@@ -172,12 +182,11 @@ class RedisImportTest {
         assertThat(shell.err()).contains("WRONGPASS").doesNotContain("wr0ng");
         assertThat(importFrom("redis://default:s3cret@" + place, "--prefix", "r/"))
                 .as(shell.err())
-                .isEqualTo(ExitCode.FAILED);
+                .isEqualTo(ExitCode.OK);
         assertThat(shell.err())
                 .contains("Importing redis://" + place + "/0 into ")
                 .contains("Another database has 1 key: redis://" + place + "/5")
-                .contains("Imported 3002 entries")
-                .contains("not strings: 1 hash, 1 list, such as ", "'user:1'", "'jobs'")
+                .contains("Imported 3004 entries")
                 .doesNotContain("s3cret");
         Map<String, Entry> stored = stored();
         assertThat(stored).hasSize(3002);
@@ -194,6 +203,152 @@ class RedisImportTest {
         shell.environment.put("REDISCLI_AUTH", "s3cret");
         assertThat(importFrom("redis://" + place + "/5")).as(shell.err()).isEqualTo(ExitCode.OK);
         assertThat(stored()).containsKey("elsewhere");
+    }
+
+    @Test
+    @Tag("proof")
+    void everyTypeOfEveryDatabaseComesInPieces() throws Exception {
+        RedisAddress address = startRedis("databases 20", "user reader on >s3cret ~* +@read +select");
+        try (RedisConnection redis = connect(address)) {
+            redis.call("EVAL", """
+                    for i = 1, 700 do
+                        redis.call('HSET', 'hash', 'f' .. i, string.char(i % 256) .. i)
+                        redis.call('SADD', 'set', 'm' .. i)
+                        redis.call('RPUSH', 'list', i % 7)
+                        redis.call('ZADD', 'zset', i / 4, 'm' .. i)
+                        redis.call('XADD', 'stream', i .. '-0', 'n', i)
+                        redis.call('RPUSH', 'small:' .. i % 250, i)
+                    end""", "0");
+            for (String command : List.of(
+                    "XGROUP CREATE stream idle $",
+                    "XGROUP CREATE stream workers 0",
+                    "XREADGROUP GROUP workers ann COUNT 300 STREAMS stream >",
+                    "XREADGROUP GROUP workers bob COUNT 2 STREAMS stream >",
+                    "XDEL stream 5-0 700-0",
+                    "XGROUP CREATE empty g $ MKSTREAM",
+                    "EXPIRE list 500",
+                    "EXPIRE small:1 500",
+                    "SELECT 3",
+                    "SADD tags a",
+                    "SELECT 17",
+                    "SET far 1")) {
+                redis.call(command.split(" ", -1));
+            }
+        }
+        assertThat(importFrom(as("default", address) + "/3", "--all-databases")).isEqualTo(ExitCode.USAGE);
+        assertThat(importFrom(as("reader", address), "--all-databases"))
+                .as(shell.err())
+                .isEqualTo(ExitCode.OK);
+        assertThat(shell.err()).contains("Imported 257 entries");
+        assertThat(importFrom(as("default", address), "--all-databases"))
+                .as(shell.err())
+                .isEqualTo(ExitCode.OK);
+        assertThat(shell.err())
+                .contains("Imported 258 entries", "no database 17")
+                .doesNotContain("Another");
+        assertThat(stored()).containsOnlyKeys("@redis-db/17/far");
+
+        RedisAddress varve = RedisAddress.parse(
+                "redis://127.0.0.1:"
+                        + Objects.requireNonNull(server.respAddress()).getPort(),
+                null);
+        try (RedisConnection source = connect(address);
+                RedisConnection target = connect(varve)) {
+            for (String command : List.of(
+                    "HGETALL hash",
+                    "SMEMBERS set",
+                    "LRANGE list 0 -1",
+                    "LRANGE small:7 0 -1",
+                    "ZRANGE zset 0 -1 WITHSCORES",
+                    "XRANGE stream - +",
+                    "XPENDING stream workers",
+                    "XINFO GROUPS stream",
+                    "XINFO GROUPS empty",
+                    "XADD stream 700-* n 1",
+                    "SELECT 3",
+                    "SMEMBERS tags",
+                    "SELECT 0")) {
+                assertThat(reply(target, command)).as(command).isEqualTo(reply(source, command));
+            }
+            assertThat((Long) target.call("TTL", "list")).isBetween(300L, 500L);
+            assertThat((Long) target.call("TTL", "small:1")).isBetween(300L, 500L);
+        }
+    }
+
+    /** Returns the strings of a reply, sorted if the command has no order. */
+    private static List<String> reply(RedisConnection redis, String command) throws IOException {
+        Stream<String> strings = strings(redis.call(command.split(" ", -1)));
+        return (command.matches("[HS].*") ? strings.sorted() : strings).toList();
+    }
+
+    private static Stream<String> strings(@Nullable Object reply) {
+        return reply instanceof List<?> list
+                ? list.stream().flatMap(RedisImportTest::strings)
+                : Stream.of(reply instanceof byte[] bytes ? new String(bytes, ISO_8859_1) : String.valueOf(reply));
+    }
+
+    @Test
+    void collectionsThatChangeBetweenTwoPiecesAreNamedOrDropped() throws Exception {
+        RedisAddress address = startRedis();
+        Omissions omissions = new Omissions();
+        List<CollectionPart> parts = new ArrayList<>();
+        RedisCollections collections = new RedisCollections(omissions, parts::add);
+        try (RedisConnection redis = connect(address)) {
+            for (String change : List.of("LPOP queue", "DEL queue")) {
+                call(address, "RPUSH queue" + " x".repeat(100));
+                parts.clear();
+                collections.add("queue".getBytes(UTF_8), "list");
+                for (int reads = 0; reads < 10 && !collections.isEmpty(); reads++) {
+                    collections.read(redis, true, false);
+                    if (reads == 1) {
+                        call(address, change);
+                    }
+                }
+            }
+        }
+        assertThat(omissions.findings()).singleElement().asString().contains("changed while", "1 keys", "'queue'");
+        assertThat(parts)
+                .extracting(part -> part.part() + ": " + part.items().size())
+                .containsExactly("0: 64", "0: 0");
+    }
+
+    /** The Redis of the other tests has neither modules nor fields that expire. */
+    @Test
+    void typesOfModulesAndTheExpiryOfFieldsAreNamed() throws Exception {
+        Map<String, String> replies = Map.of(
+                "INFO", "$24\r\ndb0:keys=2,subexpiry=1\r\n",
+                "SCAN 0", "*2\r\n$1\r\n0\r\n*2\r\n$3\r\ndoc\r\n$1\r\nh",
+                "TYPE doc", "+ReJSON-RL",
+                "TYPE h", "+hash",
+                "HSCAN h", "*2\r\n$1\r\n0\r\n*2\r\n$1\r\nf\r\n$1\r\nv",
+                "PTTL h", ":-1",
+                "HPTTL h", "*1\r\n:5000");
+        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            Thread answering = Thread.ofVirtual().start(() -> answer(listener, replies));
+            assertThat(importFrom("redis://127.0.0.1:" + listener.getLocalPort()))
+                    .isEqualTo(ExitCode.FAILED);
+            answering.join(TIMEOUT);
+        }
+        assertThat(shell.err())
+                .contains("Imported 1 entries", "1 ReJSON-RL, such as 'doc'", "expiry of hash fields", "such as 'h'");
+    }
+
+    /** Answers the commands of one connection by their first two words. */
+    private static void answer(ServerSocket listener, Map<String, String> replies) {
+        try (Socket socket = listener.accept()) {
+            BufferedReader in = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+            for (String line = in.readLine(); line != null; line = in.readLine()) {
+                List<String> words = new ArrayList<>();
+                for (int left = Integer.parseInt(line.substring(1)); left > 0; left--) {
+                    in.readLine();
+                    words.add(in.readLine());
+                }
+                String command = String.join(" ", words.subList(0, Math.min(2, words.size())));
+                socket.getOutputStream().write((replies.getOrDefault(command, "-ERR no") + "\r\n").getBytes(UTF_8));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     @Test
@@ -321,9 +476,12 @@ class RedisImportTest {
             for (int i = 0; i < 1500; i++) {
                 client.put(("k" + i).getBytes(UTF_8), ("v" + i).getBytes(UTF_8));
             }
+            List<List<byte[]>> items = Collections.nCopies(100, List.of(new byte[1]));
+            client.write(new WriteBatch().put(new CollectionPart("jobs".getBytes(UTF_8), "list", 0, items, null)));
             String address = "redis://127.0.0.1:"
                     + Objects.requireNonNull(source.respAddress()).getPort();
             assertThat(importFrom(address)).as(shell.err()).isEqualTo(ExitCode.OK);
+            assertThat(shell.err()).contains("Imported 1501 entries");
         }
         assertThat(stored()).hasSize(1500).containsKey("k1499");
     }
