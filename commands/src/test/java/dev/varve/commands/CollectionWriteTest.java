@@ -12,7 +12,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.operations.WrongType;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -261,7 +260,7 @@ final class CollectionWriteTest {
                 new Operation.Expire(A, Expiry.in(5), Operation.Expire.Deadlines.ALWAYS, new byte[0]))) {
             assertThat(result(operation)).as("%s", operation).isEqualTo(Result.wrongType(KeyType.LIST));
         }
-        assertThat(done(Commands.increment(A, 1)).failure).matches(WrongType::is);
+        assertThat(done(Commands.increment(A, 1)).failure).matches(StoreException::isWrongType);
         assertThat(done(new Write().ifValue(A, ONE).delete(A).command(Sender.ANONYMOUS)).failure)
                 .hasMessageContaining("holds a list");
         assertThat(result(Operation.Get.withoutValue(A)).type()).isEqualTo(KeyType.LIST);

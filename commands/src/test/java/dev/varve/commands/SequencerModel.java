@@ -10,7 +10,6 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -141,7 +140,7 @@ final class SequencerModel {
     }
 
     private static boolean isComputed(StoreException failure) {
-        return WrongType.is(failure)
+        return failure.isWrongType()
                 || failure.kind() == StoreException.Kind.NOT_A_NUMBER
                 || failure.kind() == StoreException.Kind.OUT_OF_RANGE;
     }
@@ -237,7 +236,7 @@ final class SequencerModel {
 
     private static String describe(Answer answer) {
         if (answer.failure != null) {
-            return WrongType.is(answer.failure)
+            return answer.failure.isWrongType()
                     ? Result.Failure.WRONG_TYPE.name()
                     : answer.failure.kind().name();
         }
