@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
@@ -87,8 +88,7 @@ final class ReadableKeys implements AutoCloseable {
     }
 
     KeyType type() {
-        StoredCursor at = Objects.requireNonNull(cursor);
-        return at.isHead() ? Objects.requireNonNull(KeyType.of(at.value()[1])) : KeyType.STRING;
+        return Head.typeAt(Objects.requireNonNull(cursor));
     }
 
     @Override

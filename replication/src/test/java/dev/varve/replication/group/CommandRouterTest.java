@@ -1,5 +1,9 @@
 package dev.varve.replication.group;
 
+import java.util.Objects;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.EncodedOperation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -38,6 +42,7 @@ class CommandRouterTest {
     private final List<@Nullable RequestId> names = new ArrayList<>();
 
     private final List<CommandRouter.Arrival> arrivals = new ArrayList<>();
+    private final List<@Nullable RequestId> namesHere = new ArrayList<>();
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
     private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7);
@@ -56,6 +61,7 @@ class CommandRouterTest {
         @Override
         public void decide(Command command, Consumer<Outcome> callback) {
             decidedHere.add(callback);
+            namesHere.add(command.request());
             if (refuses) {
                 callback.accept(new Outcome.Failed(new StoreException(Kind.NO_LEADER, "the term is over")));
                 runDelayed(); // It took so long that the next attempt comes meanwhile.
@@ -65,7 +71,7 @@ class CommandRouterTest {
         @Override
         public void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
             CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command));
-            sent.add(to + " " + new String(key(command.changes().mutations().getFirst()), UTF_8));
+            sent.add(to + " " + new String(command.keys().getFirst(), UTF_8));
             names.add(command.request());
             arrivals.add(arrival);
         }
@@ -76,12 +82,12 @@ class CommandRouterTest {
         }
     }
 
-    private static byte[] key(Mutation change) {
-        return ((Mutation.OfKey) change).key();
+    private void submit(String name) {
+        submit(name, Commands.put(name.getBytes(UTF_8), new byte[1]));
     }
 
-    private void submit(String name) {
-        router.submit(Commands.put(name.getBytes(UTF_8), new byte[1]), DEADLINE, answered -> {
+    private void submit(String name, Command command) {
+        router.submit(command, DEADLINE, answered -> {
             switch (answered) {
                 case Outcome.Committed(long revision, var _) -> {
                     told.add(name + " " + revision);
@@ -313,5 +319,57 @@ class CommandRouterTest {
         submit("b");
 
         assertThat(told).containsExactly("a " + Kind.CLOSED, "b " + Kind.CLOSED);
+    }
+
+    private record Pop(boolean needsName, boolean isRepeatedUntilKnown) implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of("list".getBytes(UTF_8));
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(0);
+        }
+
+        @Override
+        public byte[] encode() {
+            return new byte[0];
+        }
+    }
+
+    @Test
+    void theLeaderNamesAndRepeatsOnlyItsOwnCommandsThatNeedAName() {
+        leadsHere = true;
+        submit("plain", Commands.transact(100, new Pop(false, false)));
+        submit("pop", Commands.transact(100, new Pop(true, false)));
+        leadsHere = false;
+        leader = "n2";
+        decidedHere.forEach(callback ->
+                callback.accept(new Outcome.Failed(new StoreException(Kind.OUTCOME_UNKNOWN, "the term is over"))));
+        router.leaderChanged();
+        arrivals.getFirst().answered(new Outcome.Committed(3));
+
+        assertThat(told).containsExactly("plain OUTCOME_UNKNOWN", "pop 3");
+        assertThat(namesHere.getFirst()).isNull();
+        assertThat(names).containsExactly(Objects.requireNonNull(namesHere.getLast()).local(false));
+    }
+
+    @Test
+    void theTryOfABlockedClientOutlastsItsDeadlineOnlyIfItsOutcomeIsInDoubt() {
+        leader = "n1";
+        submit("doubtful", Commands.transact(100, new Pop(true, true)));
+        leader = null;
+        arrivals.getFirst().lost(false, "no answer");
+        submit("unsent", Commands.transact(100, new Pop(true, true)));
+
+        now = TimeUnit.MINUTES.toNanos(29);
+        runDelayed();
+        assertThat(told).containsExactly("unsent NO_LEADER");
+
+        now = TimeUnit.MINUTES.toNanos(30);
+        runDelayed();
+        assertThat(told).endsWith("doubtful OUTCOME_UNKNOWN");
     }
 }

@@ -2,9 +2,12 @@
  * The port for Redis clients, which speaks RESP2 and RESP3.
  *
  * <p>{@code CommandReader} reads commands, and {@code RespConnection} finds each in {@code CommandTable}. Most commands
- * become a {@code Plan}: operations on the store, and a way to encode their results. {@code PlanRunner} carries plans
- * out, and {@code CommandQueue} keeps those of a transaction. The semantics are those of {@code dev.varve.service} and
- * {@code dev.varve.commands.operations}.
+ * become a {@link dev.varve.redis.Task}: operations on the store, and a way to encode their results.
+ * {@code CommandQueue} keeps the commands of a transaction, which becomes one task.
+ *
+ * <p>{@code PlanRunner} gathers the tasks that have arrived together into a {@code ReadPipeline} or a
+ * {@code WritePipeline}, and keeps one of them in flight. The semantics are those of {@code dev.varve.redis} and
+ * {@code dev.varve.service}.
  *
  * <p>Threads are those of {@code dev.varve.server.net}.
  */

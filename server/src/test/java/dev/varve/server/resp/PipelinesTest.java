@@ -1,0 +1,243 @@
+package dev.varve.server.resp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.RespOptions;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Commands that arrive together, numbered databases, and the levels that they need. */
+@Timeout(180)
+class PipelinesTest {
+
+    @TempDir
+    private Path directory;
+
+    private VarveServer server;
+    private RedisSocket client;
+
+    private void start(UnaryOperator<ServerOptions.Builder> options) throws IOException {
+        server = VarveServer.start(options.apply(ServerOptions.builder(directory)
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0)))
+                .build());
+        client = connect();
+    }
+
+    /** Starts with a store of version 0.2. A new one would take the highest level with its first write. */
+    private void startWithOldStore() throws IOException {
+        start(options -> options.maxLevel(ClusterLevel.TRANSACTIONS));
+        client.call("INCR", "old");
+        stop();
+        start(options -> options);
+    }
+
+    private RedisSocket connect() throws IOException {
+        return new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        client.close();
+        server.close();
+    }
+
+    /** Sends the commands in one piece, and returns their replies. */
+    private List<String> together(String... commands) throws InterruptedException {
+        return client
+                .callAll(Stream.of(commands)
+                        .map(command -> List.of(command.split(" ", -1)))
+                        .toList())
+                .stream()
+                .map(RedisSocket.Reply::flat)
+                .toList();
+    }
+
+    private int level() {
+        return server.store().state().clusterLevel();
+    }
+
+    private void reach(int level) throws InterruptedException {
+        if (level == ClusterLevel.REDIS) {
+            assertThat(together("HSET raises the level")).containsExactly(":1");
+        }
+    }
+
+    // ---- Pipelines ----
+
+    @ParameterizedTest
+    @ValueSource(ints = {ClusterLevel.TRANSACTIONS, ClusterLevel.REDIS})
+    void readsWritesAndTransactionsAreOneWriteInTheirOrder(int level) throws Exception {
+        start(options -> options.maxLevel(level));
+        reach(level);
+        long before = server.store().revision();
+
+        assertThat(together("GET a", "SET a x", "INCR a", "PING", "MULTI", "APPEND a y", "EXEC", "GETDEL a", "INCR b"))
+                .containsExactly(
+                        "$-1",
+                        "+OK",
+                        "-ERR value is not an integer or out of range",
+                        "+PONG",
+                        "+OK",
+                        "+QUEUED",
+                        "*1 :2",
+                        "$2 xy",
+                        ":1");
+        assertThat(server.store().revision()).isEqualTo(before + 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {ClusterLevel.TRANSACTIONS, ClusterLevel.REDIS})
+    void aCommandThatIsRefusedTakesNoOtherWithIt(int level) throws Exception {
+        start(options -> options.maxLevel(level).store(StoreOptions.defaults().withMaxKeyBytes(10)));
+        reach(level);
+
+        for (String first : List.of("SET a 1", "INCR n")) { // Plain changes, and operations.
+            List<String> replies = together(first, "SET much-too-long 2", "SET b 3");
+            assertThat(replies.get(1)).startsWith("-ERR ");
+            assertThat(replies.get(2)).isEqualTo("+OK");
+        }
+        assertThat(together("MGET a n b")).containsExactly("*3 $1 1 $1 1 $1 3");
+    }
+
+    /** The replies to all commands need no reserved memory, some of it, or more than a pipeline may have. */
+    @ParameterizedTest
+    @ValueSource(ints = {1_000, 20_000, 100_000})
+    void largeRepliesArriveOnceAndInOrder(int valueBytes) throws Exception {
+        start(options -> options);
+        reach(ClusterLevel.REDIS);
+        List<String> values = new ArrayList<>();
+        for (char letter = 'a'; letter < 'a' + 12; letter++) {
+            String value = String.valueOf(letter).repeat(valueBytes);
+            assertThat(client.call("RPUSH", "list", value)).startsWith(":");
+            values.add("$" + valueBytes + " " + value);
+        }
+
+        assertThat(together(Collections.nCopies(12, "LINDEX list 0").toArray(String[]::new)))
+                .isEqualTo(Collections.nCopies(12, values.getFirst()));
+        assertThat(together(Collections.nCopies(12, "LPOP list").toArray(String[]::new)))
+                .isEqualTo(values);
+        assertThat(client.call("EXISTS", "list")).isEqualTo(":0");
+    }
+
+    @Test
+    void aPopThatFindsNothingWritesNothing() throws Exception {
+        start(options -> options);
+        reach(ClusterLevel.REDIS);
+        long before = server.store().revision();
+
+        assertThat(together("LPOP none", "GETDEL none")).containsExactly("$-1", "$-1");
+        assertThat(server.store().revision()).isEqualTo(before);
+    }
+
+    @Test
+    void stringCommandsLeaveACollectionAlone() throws Exception {
+        start(options -> options);
+        String wrong = "-WRONGTYPE Operation against a key holding the wrong kind of value";
+
+        assertThat(together("SADD s m", "GETEX s EX 100", "TTL s", "TYPE s", "OBJECT ENCODING s", "COPY s t"))
+                .containsExactly(":1", wrong, ":-1", "+set", "$8 listpack", ":1");
+        assertThat(together("GET s", "STRLEN s", "MGET s", "TYPE t", "MEMORY USAGE none", "SET u v"))
+                .containsExactly(wrong, wrong, "*1 $-1", "+set", "$-1", "+OK");
+        assertThat(together("GET s", "MGET s u", "TYPE t", "SCAN 0 TYPE set", "DBSIZE"))
+                .containsExactly(wrong, "*2 $-1 $1 v", "+set", "*2 $1 0 *2 $1 s $1 t", ":3");
+    }
+
+    // ---- Levels ----
+
+    @Test
+    void theCommandsOfVersion02AndAllReadsRaiseNoLevel() throws Exception {
+        startWithOldStore();
+        int before = level();
+
+        assertThat(together("INCR a", "HGET h f", "COPY a b DB 0", "MULTI", "DEL a", "OBJECT ENCODING b", "EXEC"))
+                .containsExactly(":1", "$-1", ":1", "+OK", "+QUEUED", "+QUEUED", "*2 :1 $3 int");
+        assertThat(together("FLUSHDB", "SELECT 2", "GET a", "KEYS *", "SELECT 0", "DBSIZE"))
+                .containsExactly("+OK", "+OK", "$-1", "*0", "+OK", ":0");
+        assertThat(level()).isEqualTo(before).isLessThan(ClusterLevel.REDIS);
+
+        assertThat(together("SELECT 2", "SET a 1")).containsExactly("+OK", "+OK");
+        assertThat(level()).isEqualTo(ClusterLevel.REDIS);
+    }
+
+    @Test
+    void aForbiddenLevelRefusesOnlyTheCommandsThatNeedIt() throws Exception {
+        start(options -> options.maxLevel(0));
+
+        List<String> replies = together("SET a 1", "GET a", "LPUSH l x", "LLEN l", "MOVE a 1", "DEL a", "SET b 2");
+
+        assertThat(replies.get(2)).startsWith("-LOADING ").contains("level 5", "--max-level 0");
+        assertThat(replies.get(4)).isEqualTo(replies.get(2));
+        assertThat(replies).containsSubsequence("+OK", "$1 1", ":0", ":1", "+OK");
+        assertThat(level()).isZero();
+    }
+
+    // ---- Databases ----
+
+    @Test
+    void databasesAreSeparate() throws Exception {
+        start(options -> options);
+
+        assertThat(together("SET k 0", "SET @ 0", "SELECT 1", "SET k 1 EX 1000", "COPY k c DB 11", "MOVE k 0"))
+                .containsExactly("+OK", "+OK", "+OK", "+OK", ":1", ":0");
+        assertThat(server.store().get("@redis-db/11/c".getBytes(StandardCharsets.UTF_8)))
+                .containsExactly('1');
+        assertThat(together("KEYS *", "SCAN 0", "RANDOMKEY", "DBSIZE", "MULTI", "KEYS *", "SCAN 0", "DBSIZE", "EXEC"))
+                .containsSubsequence("*1 $1 k", "*2 $1 0 *1 $1 k", "$1 k", ":1", "*3 *1 $1 k *2 $1 0 *1 $1 k :1");
+        assertThat(together("SELECT 0", "KEYS *", "KEYS @*", "KEYS @redis-db/1*", "CONFIG GET databases"))
+                .containsExactly("+OK", "*2 $1 @ $1 k", "*1 $1 @", "*0", "*2 $9 databases $2 16");
+        assertThat(client.call("INFO", "keyspace"))
+                .contains("db0:keys=2,expires=0", "db1:keys=1,expires=1", "db11:keys=1,expires=1");
+
+        assertThat(together("FLUSHDB", "DBSIZE", "SELECT 1", "GET k", "FLUSHDB", "GET k", "SELECT 11", "MOVE c 0"))
+                .containsExactly("+OK", ":0", "+OK", "$1 1", "+OK", "$-1", "+OK", ":1");
+        assertThat(together("FLUSHALL", "RESET", "GET c")).containsExactly("+OK", "+RESET", "$-1");
+    }
+
+    @Test
+    void aFlushDoesNotOvertakeTheFirstWriteToAnotherDatabase() throws Exception {
+        startWithOldStore();
+
+        assertThat(together("SELECT 1", "SET k v", "SELECT 0", "FLUSHDB", "SELECT 1", "GET k"))
+                .endsWith("$1 v");
+    }
+
+    @Test
+    void aTransactionSelectsOnlyIfItsWatchedKeysAreUnchanged() throws Exception {
+        start(options -> options);
+        assertThat(together("SET k 0", "SELECT 1", "SET k 1", "WATCH k", "SET k 1"))
+                .containsOnly("+OK");
+
+        assertThat(together("MULTI", "SELECT 0", "GET k", "EXEC", "GET k")).endsWith("*-1", "$1 1");
+        assertThat(together("WATCH k", "MULTI", "SELECT 0", "GET k", "EXEC", "GET k"))
+                .endsWith("*2 +OK $1 0", "$1 0");
+    }
+
+    @Test
+    void aSingleDatabaseIsTheWholeStore() throws Exception {
+        RespOptions all = RespOptions.DEFAULT;
+        start(options -> options.respOptions(
+                new RespOptions(null, all.sentinelName(), 1, all.scriptTimeLimit(), all.scriptMemoryBytes())));
+
+        assertThat(together("SELECT 1", "HSET @redis-db/1/h f v", "KEYS *", "FLUSHDB", "EXISTS @redis-db/1/h"))
+                .containsExactly("-ERR DB index is out of range", ":1", "*1 $13 @redis-db/1/h", "+OK", ":0");
+    }
+}
