@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.storage.StoreOptions;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -17,6 +16,7 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -126,7 +126,9 @@ class RememberedRepliesTest {
             List<String> popped =
                     replies.stream().filter(reply -> reply.matches("\\$\\d.*")).toList();
             // On an overloaded machine a reply may miss its time.
-            long late = replies.stream().filter(reply -> reply.startsWith("-UNKNOWN")).count();
+            long late = replies.stream()
+                    .filter(reply -> reply.startsWith("-UNKNOWN"))
+                    .count();
             assertThat(replies).noneMatch(reply -> reply.contains("not remembered"));
             assertThat(popped).doesNotHaveDuplicates();
             assertThat(ELEMENTS - length(cluster.resp("a")) - popped.size()).isBetween(0L, late);

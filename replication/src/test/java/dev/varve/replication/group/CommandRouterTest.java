@@ -1,22 +1,21 @@
 package dev.varve.replication.group;
 
-import java.util.Objects;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.EncodedOperation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Result;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.Commands;
-import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -353,7 +352,8 @@ class CommandRouterTest {
 
         assertThat(told).containsExactly("plain OUTCOME_UNKNOWN", "pop 3");
         assertThat(namesHere.getFirst()).isNull();
-        assertThat(names).containsExactly(Objects.requireNonNull(namesHere.getLast()).local(false));
+        assertThat(names)
+                .containsExactly(Objects.requireNonNull(namesHere.getLast()).local(false));
     }
 
     @Test

@@ -52,6 +52,9 @@ final class CommandTable {
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
         plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);
+        subcommands("memory", "usage:-3");
+        subcommands("object", "encoding:3,refcount:3,idletime:3,freq:3,help:2");
+
         // Outside transactions these go through the keys in parts, and share the threads with other reads.
         handle("keys", ScanCommands::keys);
         handle("scan", ScanCommands::scan);
@@ -101,6 +104,10 @@ final class CommandTable {
     /** Replaces what a connection does with a command of {@link RedisCommands} outside a transaction. */
     private static void handle(String name, RespCommand.Handler handler) {
         add(Objects.requireNonNull(COMMANDS.get(name), name).handledBy(handler));
+    }
+
+    private static void subcommands(String name, String list) {
+        add(Objects.requireNonNull(COMMANDS.get(name), name).withSubcommands(list));
     }
 
     private static RespCommand foreign(String name) {

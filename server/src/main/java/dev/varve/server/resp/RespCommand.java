@@ -89,6 +89,11 @@ record RespCommand(
         }
     }
 
+    /** Returns this command with subcommands, which are checked before a transaction queues it. */
+    RespCommand withSubcommands(String list) {
+        return new RespCommand(name, arity, keys, categories, flags, handler, planner, subcommands(list));
+    }
+
     /** Returns this command with another handler. Transactions still use its planner. */
     RespCommand handledBy(Handler other) {
         return new RespCommand(name, arity, keys, categories, flags, other, planner, subcommands);

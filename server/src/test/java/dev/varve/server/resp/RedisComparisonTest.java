@@ -195,6 +195,7 @@ class RedisComparisonTest {
         }
         return switch (name(command)) {
             case "HELLO" -> withoutServer(wanted).equals(withoutServer(found));
+            case "ROLE" -> wanted.elements().getFirst().equals(found.elements().getFirst()); // Not the offset.
             case "TIME" ->
                 isClose(wanted.elements().getFirst(), found.elements().getFirst(), 1 + apartMillis / 1000);
             case "LASTSAVE", "RANDOMKEY", "MEMORY", "INFO", "CLIENT INFO", "CLIENT LIST", "CLIENT ID" ->

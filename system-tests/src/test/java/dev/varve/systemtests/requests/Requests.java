@@ -64,6 +64,10 @@ final class Requests {
             LOGIN dbsize
             READ memory usage $key
             READ object encoding $key
+            READ object refcount $key
+            READ object idletime $key
+            READ object freq $key
+            LOGIN object help
             READ exists <$key>
             READ touch <$key>
             READ type $key
