@@ -12,24 +12,33 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.RedisNode;
+import dev.varve.replication.members.ClusterOptions;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.NodeCredentials;
+import dev.varve.replication.members.NodeProfile;
+import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
-import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
-import java.io.IOException;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.io.Environment;
+import dev.varve.testkit.network.FreePort;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -41,8 +50,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 class RememberedRepliesTest {
 
-    private static final int ELEMENTS = 10_000;
-    private static final int POPS_FOR_EACH_LEADER = 100;
+    private static final int POPS = 9;
+
+    private final Map<String, GatedFiles> disks = new HashMap<>();
 
     @TempDir
     private Path directory;
@@ -51,8 +61,12 @@ class RememberedRepliesTest {
         return new StandaloneStore(Store.open(directory, StoreOptions.defaults()), "n", Thread::startVirtualThread);
     }
 
-    /** Submits commands as the leader gets them from another node. Returns the replies; none if they are forgotten. */
-    private static List<String> forward(StandaloneStore store, int number, String... lines) throws Exception {
+    private static List<String> forward(ServedStore store, int number, String... lines) {
+        return submit(store, command(lines).named(RequestId.ofNode(1, 0, number)));
+    }
+
+    /** Returns commands as the leader gets them from another node. */
+    private static Command command(String... lines) {
         RedisNode node = new RedisNode();
         Write write = new Write().continueOnFailure(Integer.MAX_VALUE);
         for (String line : lines) {
@@ -63,14 +77,22 @@ class RememberedRepliesTest {
                     Objects.requireNonNull(RedisCommands.find(words[0])), new Arguments(words), false, node);
             write.add(node.decode(call.encode()));
         }
-        Command command = write.command(Sender.ANONYMOUS).named(RequestId.ofNode(1, 0, number));
+        return write.command(Sender.ANONYMOUS);
+    }
+
+    /** Returns the replies; none if they are not remembered. */
+    private static List<String> submit(ServedStore node, Command command) {
         CompletableFuture<Outcome> ended = new CompletableFuture<>();
-        store.submit(command, Durability.MAJORITY, store.nanos() + TimeUnit.MINUTES.toNanos(2), ended::complete);
-        assertThat(ended.get()).isInstanceOf(Outcome.Committed.class);
-        return ((Outcome.Committed) ended.get())
+        node.submit(command, Durability.MAJORITY, deadline(node), ended::complete);
+        assertThat(ended.join()).isInstanceOf(Outcome.Committed.class);
+        return ((Outcome.Committed) ended.join())
                 .results().stream()
                         .map(result -> new String(Objects.requireNonNull(result.value()), ISO_8859_1))
                         .toList();
+    }
+
+    private static long deadline(ServedStore node) {
+        return node.nanos() + TimeUnit.MINUTES.toNanos(2);
     }
 
     @Test
@@ -94,79 +116,90 @@ class RememberedRepliesTest {
 
     @Test
     @Tag("proof")
-    void clientsOfAllNodesLoseNoElementWhenTheLeaderChanges() throws Exception {
-        ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
-        Queue<String> replies = new ConcurrentLinkedQueue<>();
-        AtomicBoolean done = new AtomicBoolean();
-        try (HttpCluster cluster = new HttpCluster(directory, options -> options.resp(free));
-                ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            cluster.startAll();
-            fill(cluster.resp("a"));
-            List<Future<?>> workers = new ArrayList<>();
+    void popsThroughAFollowerLoseNoElementWhenTheLeaderStops() throws Exception {
+        Map<String, RestartingNode> nodes = new ConcurrentHashMap<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             try {
-                for (int i = 0; i < 12; i++) {
-                    int port = cluster.resp(HttpCluster.NODES.get(i % 3));
-                    workers.add(threads.submit(() -> pop(port, done, replies)));
+                start(nodes, threads);
+                RestartingNode first = Objects.requireNonNull(nodes.get("a"));
+                HttpCluster.until("the level rises", () -> reachesLevel(first));
+                forward(first, 1, "RPUSH jobs 0 1 2 3 4 5 6 7 8 9");
+                String leader = Objects.requireNonNullElse(first.view().leader(), "a");
+                RestartingNode follower = Objects.requireNonNull(nodes.get(leader.equals("a") ? "b" : "a"));
+
+                // The followers get the pops, but the leader stops before it learns that.
+                List<GatedFiles> followers = disks.entrySet().stream()
+                        .filter(disk -> !disk.getKey().equals(leader))
+                        .map(Map.Entry::getValue)
+                        .toList();
+                followers.forEach(GatedFiles::closeGate);
+                List<Future<List<String>>> pops = new ArrayList<>();
+                for (int i = 0; i < POPS; i++) {
+                    pops.add(threads.submit(() -> submit(follower, command("LPOP jobs"))));
                 }
-                for (String next : List.of("a", "b", "c", "a")) {
-                    int wanted = replies.size() + POPS_FOR_EACH_LEADER;
-                    HttpCluster.until("elements flow", () -> replies.size() >= wanted);
-                    HttpCluster.until(next + " leads", () -> {
-                        cluster.status(next, "POST /v1/cluster/transfer-leadership?to=" + next, null, "");
-                        return cluster.leader(next).equals(next);
-                    });
+                followers.forEach(GatedFiles::awaitHeld);
+                Objects.requireNonNull(nodes.remove(leader)).close();
+                followers.forEach(GatedFiles::openGate);
+
+                List<String> replies = new ArrayList<>();
+                for (Future<List<String>> pop : pops) {
+                    replies.addAll(pop.get());
                 }
+                assertThat(replies)
+                        .containsExactlyInAnyOrderElementsOf(IntStream.range(0, POPS)
+                                .mapToObj(i -> "$1\r\n" + i + "\r\n")
+                                .toList());
+                assertThat(submit(follower, command("LRANGE jobs 0 -1"))).containsExactly("*1\r\n$1\r\n9\r\n");
             } finally {
-                done.set(true);
-            }
-            for (Future<?> worker : workers) {
-                worker.get();
-            }
-
-            List<String> popped =
-                    replies.stream().filter(reply -> reply.matches("\\$\\d.*")).toList();
-            // On an overloaded machine a reply may miss its time.
-            long late = replies.stream()
-                    .filter(reply -> reply.startsWith("-UNKNOWN"))
-                    .count();
-            assertThat(replies).noneMatch(reply -> reply.contains("not remembered"));
-            assertThat(popped).doesNotHaveDuplicates();
-            assertThat(ELEMENTS - length(cluster.resp("a")) - popped.size()).isBetween(0L, late);
-        }
-    }
-
-    private static void fill(int port) throws IOException {
-        String[] push = Stream.concat(
-                        Stream.of("RPUSH", "jobs"), IntStream.range(0, ELEMENTS).mapToObj(Integer::toString))
-                .toArray(String[]::new);
-        try (RedisSocket client = new RedisSocket(port)) {
-            for (int tries = 0; tries < 20 && length(port) == 0; tries++) {
-                client.call("WATCH", "jobs"); // A push that has missed its time may still arrive.
-                if (client.call("EXISTS", "jobs").equals(":0")) {
-                    client.call("MULTI");
-                    client.call(push);
-                    client.call("EXEC");
-                }
+                disks.values().forEach(GatedFiles::openGate);
+                nodes.values().forEach(RestartingNode::close);
             }
         }
     }
 
-    private static long length(int port) throws IOException {
-        try (RedisSocket client = new RedisSocket(port)) {
-            String reply = client.call("LLEN", "jobs");
-            for (int tries = 0; tries < 20 && !reply.startsWith(":"); tries++) {
-                reply = client.call("LLEN", "jobs");
-            }
-            return Long.parseLong(reply.substring(1));
+    private void start(Map<String, RestartingNode> nodes, ExecutorService threads) throws Exception {
+        Map<String, InetSocketAddress> peers = new HashMap<>();
+        for (String name : HttpCluster.NODES) {
+            peers.put(name, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
         }
+        List<Future<?>> starting = new ArrayList<>();
+        peers.forEach((name, address) -> {
+            ClusterOptions options = new ClusterOptions(
+                    name,
+                    address,
+                    peers,
+                    true,
+                    null,
+                    NodeCredentials.NONE,
+                    ClusterOptions.ELECTION_MILLIS_DEFAULT,
+                    ClusterOptions.LOG_RETENTION_BY_DISK,
+                    ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
+                    false,
+                    false,
+                    new NodeProfile(ClusterLevel.HIGHEST, List::of, new RedisNode()));
+            Path data = directory.resolve(name);
+            Environment environment =
+                    disks.computeIfAbsent(name, absent -> new GatedFiles()).environment();
+            starting.add(threads.submit(() -> nodes.put(
+                    name,
+                    RestartingNode.start(options, data, StoreOptions.defaults(), environment, threads, why -> {}))));
+        });
+        for (Future<?> node : starting) {
+            node.get();
+        }
+        HttpCluster.until(
+                "all vote",
+                () -> nodes.values().stream()
+                        .allMatch(node -> node.unready() == null
+                                && node.view().members().stream()
+                                                .filter(ClusterView.MemberView::voter)
+                                                .count()
+                                        == 3));
     }
 
-    private static boolean pop(int port, AtomicBoolean done, Queue<String> replies) throws IOException {
-        try (RedisSocket client = new RedisSocket(port)) {
-            while (!done.get()) {
-                replies.add(client.call("LPOP", "jobs"));
-            }
-        }
-        return true;
+    private static boolean reachesLevel(ServedStore node) {
+        CompletableFuture<Boolean> reached = new CompletableFuture<>();
+        node.requireLevel(ClusterLevel.REDIS, deadline(node), failure -> reached.complete(failure == null));
+        return reached.join();
     }
 }

@@ -156,6 +156,9 @@ final class CommandQueue {
         Contents contents = new Contents(queued, watched);
         String reason = broken;
         share.giveTo(connection.reader());
+        if (memoryBytes <= FREE_BYTES) { // Many small transactions can wait for their pipelines.
+            var _ = connection.reader().growLease(connection.reader().leaseBytes() + memoryBytes);
+        }
         end();
         if (reason != null) {
             throw new CommandException(CommandException.ABORTED + reason);

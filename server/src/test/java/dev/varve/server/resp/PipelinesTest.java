@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands that arrive together, numbered databases, and the levels that they need. */
 @Timeout(180)
+@SuppressWarnings("NullAway.Init") // Each test starts its server.
 class PipelinesTest {
 
     @TempDir
