@@ -29,5 +29,45 @@
       <groupId>dev.varve</groupId>
       <artifactId>varve-storage</artifactId>
     </dependency>
+    <dependency>
+      <groupId>com.code-intelligence</groupId>
+      <artifactId>jazzer-junit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
+
+  <profiles>
+    <profile>
+      <id>fuzz-targets</id>
+      <activation>
+        <!-- Not where -Dtest names what to run. -->
+        <property>
+          <name>!test</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- In a JVM of its own: Jazzer instruments every class that is loaded after it. -->
+                <id>fuzz-targets</id>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <includes>
+                    <include>**/*FuzzTargets.java</include>
+                  </includes>
+                  <argLine>${varve.test.jvm} -XX:+EnableDynamicAgentLoading -Xshare:off</argLine>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

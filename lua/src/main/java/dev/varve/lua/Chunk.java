@@ -5,6 +5,12 @@ import org.jspecify.annotations.Nullable;
 /** A compiled script. It is immutable, and any number of threads may run it at once. */
 public final class Chunk {
 
+    /**
+     * The stack that a thread needs for a run that {@linkplain Supervisor#goesDeep goes deep}. All limits of depth
+     * together allow about a quarter of it. Any other run fits into the stack that a thread has by default.
+     */
+    public static final int STACK_BYTES = 4 << 20;
+
     final String name;
     final Globals globals;
     private final Closure main;

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Frame {
 
-    /** The limit for calls and the heights of their trees together. Each unit needs about two frames of Java. */
+    /** The limit for calls and the heights of their trees together. Each unit needs up to 400 bytes of stack. */
     public static final int DEPTH_MAX = 2000;
 
     /** The most arguments and results that a builtin function may have together, as in Lua. */

@@ -1,6 +1,5 @@
 package dev.varve.lua;
 
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,7 +145,7 @@ final class Operations {
     private static @Nullable Object commonMetamethod(
             Frame frame, @Nullable Object left, @Nullable Object right, String event) {
         Object handler = frame.metamethod(left, event);
-        return Objects.equals(handler, frame.metamethod(right, event)) ? handler : null;
+        return Values.rawEqual(handler, frame.metamethod(right, event), frame.meter) ? handler : null;
     }
 
     static LuaError wrongType(Frame frame, String action, @Nullable Object value, @Nullable Expression source) {

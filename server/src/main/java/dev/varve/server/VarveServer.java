@@ -280,6 +280,7 @@ public final class VarveServer implements AutoCloseable {
         AtomicInteger number = new AtomicInteger();
         return work -> Thread.ofPlatform()
                 .name(name + "-" + number.incrementAndGet())
+                .stackSize(Scripts.STACK_BYTES)
                 .daemon(true)
                 .unstarted(work);
     }

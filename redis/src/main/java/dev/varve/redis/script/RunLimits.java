@@ -17,8 +17,11 @@ final class RunLimits implements Supervisor, AutoCloseable {
     /** A run may allocate so much without asking. The number of threads bounds the sum. */
     private static final long FREE_BYTES = 256 << 10;
 
-    /** A script that shares a write with other commands holds their keys, so it may compute only this long. */
-    private static final long SHARED_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    /**
+     * A script may compute only this long while it holds the keys of other commands in its write, or the thread of a
+     * quick run. The steps usually end a quick run much earlier, but they are estimates.
+     */
+    private static final long SHORT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     /** Stops a script that shares a write with other commands, and has to run alone. */
     static final class NotAlone extends RuntimeException {
@@ -64,11 +67,13 @@ final class RunLimits implements Supervisor, AutoCloseable {
 
     void checkTime() {
         long spent = busyNanos() - startNanos;
-        if (!alone && spent > SHARED_NANOS) {
+        if (!alone && spent > SHORT_NANOS) {
             throw new NotAlone();
         } else if (spent > timeLimitNanos) {
             throw exceeded("the script has run longer than the limit of "
                     + TimeUnit.NANOSECONDS.toMillis(timeLimitNanos) + " ms (--script-time-limit)");
+        } else if (spent > SHORT_NANOS) {
+            needThread();
         }
     }
 

@@ -25,8 +25,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Scripts implements EncodedOperation.Decoder {
 
-    /** The longest time limit. The reply to a script is remembered for an hour. */
-    public static final Duration TIME_LIMIT_MAX = Duration.ofMinutes(10);
+    public static final Duration TIME_LIMIT_MAX = Duration.ofHours(1);
+
+    /** The stack that the threads of the read pool need for scripts. Only the part that is used takes memory. */
+    public static final int STACK_BYTES = Chunk.STACK_BYTES;
 
     private static final long CACHE_BYTES = 16L << 20;
 

@@ -189,7 +189,8 @@ final class StructLibrary {
         if (last == null) {
             throw frame.error("format 'c0' needs a previous size");
         }
-        return last > -1 ? last.intValue() : Integer.MAX_VALUE;
+        long bytes = Values.truncateUnsigned(last);
+        return bytes < 0 ? Integer.MAX_VALUE : Math.clamp(bytes, 0, Integer.MAX_VALUE);
     }
 
     private void requireData(String data, long offset) {

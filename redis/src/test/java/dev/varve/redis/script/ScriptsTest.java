@@ -1,0 +1,314 @@
+package dev.varve.redis.script;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.commands.LocalSequencer;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Result;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.RedisCall;
+import dev.varve.redis.RedisCommand;
+import dev.varve.redis.RedisCommands;
+import dev.varve.redis.RedisNode;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Scripts on a sequencer with four threads. Their clock moves only when a test moves it. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class ScriptsTest {
+
+    private static final int THREADS = 4;
+    private static final long HEAP_BYTES = 32 << 20;
+    private static final long MINUTE = Duration.ofMinutes(1).toNanos();
+
+    /** Each line has a script and, behind {@code =>}, its reply in RESP3. */
+    private static final String REPLIES = """
+            return {1.9, 'a', true, false, {ok = 'fine'}, nil, 2} => *5 :1 $1 a :1 _ +fine
+            return {{double = 0.5}, {map = {a = 1}}, {set = {b = 1}}, {big_number = '7'}} => *4 ,0.5 %1 $1 a :1 ~1 $1 b (7
+            redis.setresp(3) return {false, {verbatim_string = {format = 'txt', string = 'a'}}} => *2 #f =5 txt:a
+            return {redis.error_reply('bad'), redis.error_reply('-MY own'), {err = 'a\\nb'}} => *3 -ERR bad -MY own -a b
+            return {redis.call('set', KEYS[1], 0.1).ok, redis.call('get', KEYS[1]), ARGV[1]} => *3 $2 OK $3 0.1 $1 v
+            redis.call('zadd', 'z', 1e15, 'a') return redis.call('zrange', 'z', 0, 0, 'withscores') => *2 $1 a $16 1000000000000000
+            redis.setresp(3) redis.call('hset', 'h', 'a', 1) return redis.call('hgetall', 'h').map.a => $1 1
+            return {redis.call('get', 'none') == false, redis.call('mget', 'none', 'none')} => *2 :1 *2 _ _
+            redis.call('select', 3) redis.call('set', 'd', 3) redis.call('select', 0) return redis.call('get', '@redis-db/3/d') => $1 3
+            return redis.pcall('get') => -ERR Wrong number of args calling Redis command from script
+            return redis.pcall('multi') => -ERR This Redis command is not allowed from script
+            return {pcall(redis.call, 'nope')} => *2 _ $44 ERR Unknown Redis command called from script
+            return redis.call('blpop', 'none', 0) => _
+            redis.call('get', {}) => -ERR Lua redis lib command arguments must be strings or integers script: SHA, on @user_script:1.
+            return os => -ERR user_script:1: Script attempted to access nonexistent global variable 'os' script: SHA, on @user_script:1.
+            redis.call = 1 => -ERR user_script:1: Attempt to modify a readonly table script: SHA, on @user_script:1.
+            return cjson.encode({a = {1, cjson.null, 'é/'}, b = {}}) => $28 {"a":[1,null,"é\\/"],"b":{}}
+            return cjson.decode('{"a": [1, "\\\\u0041"]}').a => *2 :1 $1 A
+            return {pcall(cjson.decode, ('['):rep(2000))} => *2 _ $62 Found too many nested data structures (1001) at character 1001
+            cjson.encode_number_precision(2) return cjson.encode(1 / 3) => $4 0.33
+            return cjson.encode(1 / 3) => $16 0.33333333333333
+            return {cmsgpack.pack({1, -200, 'a'}):byte(1, -1)} => *7 :147 :1 :209 :255 :56 :161 :97
+            return {cmsgpack.unpack_one(cmsgpack.pack({a = 1}, 70000), 4)} => *2 :-1 :70000
+            return {struct.unpack('>hBc0d', struct.pack('>hBc0d', -2, 2, 'ab', 3))} => *4 :-2 $2 ab :3 :14
+            return {bit.tohex(bit.bor(bit.lshift(1, 31), 255)), bit.bnot(0)} => *2 $8 800000ff :-1
+            math.randomseed(0) return math.random(1000000) => :170829
+            return redis.sha1hex('') => $40 da39a3ee5e6b4b0d3255bfef95601890afd80709
+            """;
+
+    private final AtomicLong nanos = new AtomicLong();
+    private final List<String> log = new CopyOnWriteArrayList<>();
+    private final ExecutorService pool = Executors.newFixedThreadPool(
+            THREADS,
+            Thread.ofPlatform().name("pool-", 1).stackSize(Scripts.STACK_BYTES).factory());
+    private final Scripts scripts = node();
+
+    /** Gets a permit whenever a thread of the pool reads the clock of scripts. */
+    private final Semaphore clockReads = new Semaphore(0);
+
+    private volatile long tickNanos;
+    private Store store;
+    private LocalSequencer sequencer;
+
+    private Scripts node() {
+        Scripts.Limits limits = new Scripts.Limits(Duration.ofSeconds(1), 8 << 20, THREADS, HEAP_BYTES);
+        return new Scripts(new RedisNode(), limits, this::clock, log::add);
+    }
+
+    private long clock() {
+        if (Thread.currentThread().getName().startsWith("pool-") && clockReads.availablePermits() < 1000) {
+            clockReads.release();
+        }
+        return nanos.addAndGet(tickNanos);
+    }
+
+    @BeforeAll
+    void open(@TempDir Path directory) {
+        store = Store.open(directory, StoreOptions.defaults());
+        sequencer = new LocalSequencer(store, pool);
+    }
+
+    @AfterAll
+    void close() {
+        tickNanos = MINUTE;
+        sequencer.close();
+        pool.close();
+        store.close();
+    }
+
+    private static Arguments arguments(Stream<String> words) {
+        return new Arguments(words.map(word -> word.getBytes(ISO_8859_1)).toArray(byte[][]::new));
+    }
+
+    private static EncodedOperation call(Scripts node, String script, String... rest) {
+        Arguments arguments = arguments(Stream.concat(Stream.of("EVAL", script), Stream.of(rest)));
+        return (EncodedOperation) node.call(node.named(arguments, false), arguments, false, true)
+                .operations()
+                .getFirst();
+    }
+
+    /** Returns the reply with spaces for line ends, or the reason why nothing was written. */
+    private CompletableFuture<String> submit(EncodedOperation operation) {
+        CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+        sequencer.submit(
+                new Write().add(operation).continueOnFailure(Integer.MAX_VALUE).command(Sender.ANONYMOUS),
+                Durability.ACCEPTED,
+                outcome::complete);
+        return outcome.thenApply(ended -> {
+            if (ended instanceof Outcome.Failed failed) {
+                return "failed: " + failed.failure().getMessage();
+            }
+            Result result = ((Outcome.Committed) ended).results().getFirst();
+            return result.failure() != null
+                    ? result.failure().name()
+                    : new String(Objects.requireNonNull(result.value()), ISO_8859_1)
+                            .replace("\r\n", " ")
+                            .strip();
+        });
+    }
+
+    private String eval(String script) {
+        return submit(call(scripts, script, "1", "k", "v")).join();
+    }
+
+    private String whileTimePasses(EncodedOperation operation) {
+        tickNanos = 10_000_000;
+        try {
+            return submit(operation).join();
+        } finally {
+            tickNanos = 0;
+        }
+    }
+
+    @TestFactory
+    Stream<DynamicTest> scriptsReplyAsInRedis() {
+        return LuaReply.bytesOf(REPLIES)
+                .lines()
+                .map(line -> line.split(" => ", -1))
+                .map(parts -> DynamicTest.dynamicTest(
+                        parts[0],
+                        () -> assertThat(eval(parts[0]))
+                                .isEqualTo(parts[1].replace("SHA", Script.nameOf(parts[0].getBytes(ISO_8859_1))))));
+    }
+
+    @Test
+    void aScriptThatRaisesAnErrorKeepsItsEarlierChanges() {
+        assertThat(eval("redis.call('set', 'kept', 'x')\nredis.call('incr', 'kept')"))
+                .matches("-ERR value is not an integer or out of range script: \\w{40}, on @user_script:2\\.");
+        assertThat(eval("return redis.call('get', 'kept')")).isEqualTo("$1 x");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            pcall(string.rep, 'x', 1e9)                                | --script-memory-limit
+            while true do redis.pcall('echo', ('x'):rep(1e5)) end      | --script-memory-limit
+            local function f() pcall(f) end f()                        | nested more than 2000 levels
+            pcall(string.find, ('a'):rep(300), ('a?'):rep(300))        | nested more than 200 levels
+            pcall(cmsgpack.unpack, ('\\145'):rep(2000))                | nested more than 1000 levels
+            local function f(n) if n > 0 then f(n - 1) end cjson.decode(('['):rep(2000)) end f(300) | too many nested
+            cjson.decode(('['):rep(2000))                              | too many nested data structures
+            cjson.encode_max_depth(1e6) local t = {} t[1] = t pcall(cjson.encode, t) | nested more than 1000 levels
+            local t = {} for i = 1, 15 do t = {t, t, ('x'):rep(999)} end cmsgpack.pack(t)      | --script-memory-limit
+            """)
+    void aScriptThatExceedsALimitWritesNothing(String script, String reason) {
+        assertThat(eval("redis.call('set', 'limit', 1) " + script))
+                .startsWith("failed: ")
+                .contains(reason)
+                .endsWith("nothing was written");
+        assertThat(eval("return redis.call('exists', 'limit')")).isEqualTo(":0");
+    }
+
+    @Test
+    void aScriptThatExceedsItsTimeWritesNothing() {
+        String script = "redis.call('set', 'late', 1) while true do pcall(function() while true do end end) end";
+        scripts.setTimeLimitMillis(300);
+        EncodedOperation shorter = call(scripts, script, "0");
+        scripts.setTimeLimitMillis(0);
+
+        assertThat(whileTimePasses(shorter)).contains("limit of 300 ms (--script-time-limit)");
+        assertThat(whileTimePasses(call(scripts, script, "0"))).contains("limit of 1000 ms");
+        assertThat(whileTimePasses(call(scripts, script, "0").inPipeline())).isEqualTo("SEND_AGAIN");
+        assertThat(eval("return redis.call('exists', 'late')")).isEqualTo(":0");
+    }
+
+    @Test
+    void endlessScriptsDelayOnlyTheirKeysAndLeaveHalfOfThePool() throws Exception {
+        clockReads.drainPermits();
+        List<CompletableFuture<String>> endless = new ArrayList<>();
+        for (int i = 0; i < THREADS; i++) {
+            endless.add(submit(call(scripts, "while true do end", "1", "busy" + i)));
+        }
+        CompletableFuture<String> behind = submit(call(scripts, "return redis.call('incr', 'busy0')", "0"));
+        try {
+            clockReads.acquire(100);
+
+            Arguments other = arguments(Stream.of("INCR", "free"));
+            RedisCommand incr = Objects.requireNonNull(RedisCommands.find(other.bytes(0)));
+            assertThat(submit(new RedisCall(incr, other, true, scripts.node())).join())
+                    .isEqualTo(":1");
+            assertThat(pool.submit(() -> "a free thread").get()).isEqualTo("a free thread");
+            assertThat(behind).isNotDone();
+            assertThat(endless).noneMatch(CompletableFuture::isDone);
+        } finally {
+            while (!endless.stream().allMatch(CompletableFuture::isDone)) {
+                nanos.addAndGet(MINUTE);
+                LockSupport.parkNanos(1_000_000);
+            }
+        }
+        assertThat(endless).allMatch(reply -> reply.join().contains("--script-time-limit"));
+        assertThat(behind.join()).matches(":1|.*--script-time-limit.*");
+    }
+
+    @Test
+    void largeScriptsTakeTurnsAndReturnTheirMemory() {
+        String large = "local t = {} for i = 1, 6 do t[i] = ('x'):rep(1e6) end return #t";
+        List<CompletableFuture<String>> replies = Stream.generate(() -> submit(call(scripts, large, "0")))
+                .limit(6)
+                .toList();
+
+        assertThat(replies).allMatch(reply -> reply.join().equals(":6"));
+        assertThat(scripts.memory().tryTake(HEAP_BYTES / 16)).isTrue();
+        assertThat(scripts.memory().tryTake(1)).isFalse();
+        scripts.memory().release(HEAP_BYTES / 16);
+    }
+
+    @Test
+    void theTextTravelsOnlyToALeaderThatLacksIt() {
+        Scripts leader = node();
+        String text = "return ARGV[1] --" + "x".repeat(1000);
+        EncodedOperation call = call(scripts, text, "0", "a");
+
+        assertThat(call.encode().length).isLessThan(100);
+        assertThat(submit(leader.decode(call.encode())).join()).isEqualTo("SEND_AGAIN");
+        EncodedOperation complete = leader.decode(call.complete().encode());
+        assertThat(Objects.requireNonNull(leader.find(Script.nameOf(text.getBytes(ISO_8859_1))))
+                        .chunk())
+                .as("decoding compiles nothing")
+                .isNull();
+        assertThat(submit(complete).join()).isEqualTo("$1 a");
+        assertThat(submit(leader.decode(call.encode())).join()).isEqualTo("$1 a");
+    }
+
+    @Test
+    void aLargeTextIsCompiledInThePool() {
+        Scripts node = node();
+        EncodedOperation wrong = call(node, "return ) --" + "x".repeat(100_000), "0");
+        clockReads.drainPermits();
+
+        assertThat(submit(wrong).join()).startsWith("-ERR Error compiling script (new function): user_script:1:");
+        assertThat(clockReads.availablePermits()).isPositive();
+        assertThat(node.cachedScripts()).isZero();
+        assertThat(submit(call(node, "return {" + "1,".repeat(40_000) + "}", "0"))
+                        .join())
+                .contains("the compiled script needs");
+        assertThatThrownBy(() -> call(node, "return )", "0")).hasMessageContaining("unexpected symbol near ')'");
+    }
+
+    @Test
+    void theCacheDropsTheLeastRecentlyUsedScripts() {
+        Scripts node = node();
+        String padding = " --" + "x".repeat(50_000);
+        String used = node.add(("return 0" + padding).getBytes(ISO_8859_1)).name();
+        String unused = node.add(("return -1" + padding).getBytes(ISO_8859_1)).name();
+        for (int i = 1; i < 100; i++) {
+            call(node, "return " + i + padding, "0");
+            assertThat(node.find(used)).isNotNull();
+        }
+
+        assertThat(node.find(unused)).isNull();
+        assertThat(node.cachedBytes()).isBetween(HEAP_BYTES / 20, HEAP_BYTES / 16);
+    }
+
+    @Test
+    void aLineIsLoggedOnceAlthoughTheRunIsRepeated() {
+        eval("redis.log(redis.LOG_DEBUG, 'no') redis.log(redis.LOG_WARNING, 'a\\nb', 1) for i = 1, 1e5 do end");
+
+        assertThat(log).singleElement().asString().endsWith(": a b 1");
+    }
+}

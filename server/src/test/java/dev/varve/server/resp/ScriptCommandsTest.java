@@ -1,0 +1,109 @@
+package dev.varve.server.resp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.RespOptions;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(120)
+class ScriptCommandsTest {
+
+    private static final String SET = "return redis.call('set', KEYS[1], ARGV[1])";
+    private static final String ENDLESS = "redis.call('set', KEYS[1], 1) while true do end";
+
+    @TempDir
+    private Path directory;
+
+    private VarveServer start(Duration timeLimit, int maxLevel) {
+        return VarveServer.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .respOptions(new RespOptions(null, "varve", 16, timeLimit, 4 << 20))
+                .maxLevel(maxLevel)
+                .build());
+    }
+
+    private static RedisSocket connect(VarveServer server) throws IOException {
+        return new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
+    }
+
+    @Test
+    void scriptsAreLoadedCalledAndFlushed() throws Exception {
+        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+                RedisSocket client = connect(server)) {
+            String name = client.call("SCRIPT", "LOAD", SET).substring("$40 ".length());
+            client.call("SELECT", "2");
+            assertThat(client.call("EVALSHA", name.toUpperCase(Locale.ROOT), "2", "k", "", "v"))
+                    .isEqualTo("+OK");
+            assertThat(client.call("EVAL_RO", "return redis.call('get', 'k')", "0"))
+                    .isEqualTo("$1 v");
+            assertThat(client.call("EVALSHA_RO", name, "1", "k", "w")).startsWith("-ERR Write commands are not");
+            assertThat(client.call("EVAL", "#!lua flags=no-writes\n" + SET, "1", "k", "w"))
+                    .startsWith("-ERR Write commands are not")
+                    .endsWith("@user_script:2.");
+            assertThat(client.call("EVAL_RO", "#!lua\nreturn 1", "0")).startsWith("-ERR Can not execute a script");
+            assertThat(client.call("EVAL", SET, "2", "k")).startsWith("-ERR Number of keys can't be greater");
+            assertThat(client.call("EVAL", "return #('x'):rep(5e6)", "0")).contains("--script-memory-limit");
+            assertThat(client.call("EVAL_RO", "return ('x'):rep(1e6)", "0")).startsWith("$1000000 x");
+            assertThat(client.call("EVAL", "local t = {} t[1] = t return t", "0"))
+                    .endsWith("*1 -ERR reached lua stack limit");
+            String large = client.call("SCRIPT", "LOAD", "return 7 --" + "x".repeat(100_000));
+            assertThat(client.call("EVALSHA", large.substring("$40 ".length()), "0"))
+                    .isEqualTo(":7");
+
+            assertThat(client.call("SCRIPT", "KILL")).startsWith("-NOTBUSY ");
+            assertThat(client.call("SCRIPT", "EXISTS", name, "0")).isEqualTo("*2 :1 :0");
+            assertThat(client.call("SCRIPT", "FLUSH")).isEqualTo("+OK");
+            assertThat(client.call("EVALSHA", name, "0")).startsWith("-NOSCRIPT ");
+        }
+    }
+
+    @Test
+    void anEndlessScriptFailsAloneInAPipelineAndWithItsTransaction() throws Exception {
+        try (VarveServer server = start(Duration.ofMillis(100), ClusterLevel.HIGHEST);
+                RedisSocket client = connect(server)) {
+            client.call("HSET", "raises the level", "a", "1");
+            List<String> endless = List.of("EVAL", ENDLESS, "1", "k");
+            List<String> count = List.of("INCR", "n");
+
+            assertThat(client.callAll(List.of(count, endless, count)))
+                    .extracting(RedisSocket.Reply::flat)
+                    .containsExactly(
+                            ":1",
+                            "-ERR the script has run longer than the limit of 100 ms (--script-time-limit); nothing was"
+                                    + " written",
+                            ":2");
+            assertThat(client.callAll(List.of(List.of("MULTI"), count, endless, List.of("EXEC")))
+                            .getLast()
+                            .flat())
+                    .contains("--script-time-limit");
+            assertThat(client.call("EVAL_RO", "while true do end", "0")).contains("--script-time-limit");
+            assertThat(client.call("MGET", "k", "n")).isEqualTo("*2 $-1 $1 2");
+        }
+    }
+
+    @Test
+    void belowTheLevelOfScriptsLocksStillWork() throws Exception {
+        String release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0";
+        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.REDIS - 1);
+                RedisSocket client = connect(server)) {
+            client.call("SET", "lock", "mine");
+
+            assertThat(client.call("EVAL", SET, "1", "lock", "other")).startsWith("-LOADING ");
+            assertThat(client.call("EVAL", release, "1", "lock", "other")).isEqualTo(":0");
+            assertThat(client.call("EVAL", release, "1", "lock", "mine")).isEqualTo(":1");
+        }
+    }
+}
