@@ -193,6 +193,19 @@ final class CollectionWriteTest {
         assertThat(last).containsExactly(98, 500);
     }
 
+    /** Otherwise each pop of a queue with priorities would walk over the tombstones of the next priority. */
+    @Test
+    void aScanThatEndsAtAPendingRowReadsNothingBehindIt() {
+        fill(A, 100, 1);
+        ask(view -> rows(view, A).put(row(200), ONE) ? 1 : 0);
+        ask(view -> {
+            rows(view, A).scan(row(150), row(900), false, row -> false);
+            return 0;
+        });
+        settle();
+        assertThat(log.scannedTo).endsWith(row(200));
+    }
+
     @Test
     void deletingALargeCollectionReadsNoRowAndWritesOneTombstone() {
         fill(A, 5000, 1);

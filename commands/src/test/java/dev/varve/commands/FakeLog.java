@@ -77,6 +77,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     /** How often it has read a row, or begun a scan of rows. */
     int rowReads;
 
+    /** The end of the last scan of rows. */
+    byte[] scannedTo = {};
+
     /** Encodes a batch as a store does. Without it, the rows of collections are not applied. */
     @Nullable
     Function<WriteBatch, FrameEncoder> encoder;
@@ -289,6 +292,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     @Override
     public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
         rowReads++;
+        scannedTo = to;
         Function<byte[], @Nullable Stored> row = key -> {
             byte[] value = Objects.requireNonNull(rows.get(key));
             return new Stored(1, 0, false, value.length, value);

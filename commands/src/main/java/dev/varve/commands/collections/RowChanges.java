@@ -1,6 +1,7 @@
 package dev.varve.commands.collections;
 
 import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import java.util.ArrayList;
@@ -18,6 +19,12 @@ import org.jspecify.annotations.Nullable;
  * before the changes of single rows, as in the log. Not thread-safe.
  */
 public final class RowChanges {
+
+    /** A scan opens a cursor for each of so many changed rows, and then one for the rest. */
+    private static final int PIECES_MAX = 3;
+
+    /** It looks at so many changes to find these rows among deleted ones. */
+    private static final int LOOKAHEAD_MAX = 64;
 
     /** The last change of a row. Its identity tells from which write it is. */
     private static final class Change {
@@ -149,19 +156,55 @@ public final class RowChanges {
 
             @Override
             public boolean scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
-                if (isEmpty()) {
-                    return below.scan(from, to, descending, visitor);
-                }
-                Merge merge = new Merge(rows.subMap(from, true, to, false), descending, visitor, costs);
-                List<Gap> gaps = gaps(from, to);
-                for (Gap gap : descending ? gaps.reversed() : gaps) {
-                    if (!below.scan(gap.from, gap.to, descending, merge)) {
-                        return false;
-                    }
-                }
-                return merge.visitChangesBefore(null);
+                return isEmpty()
+                        ? below.scan(from, to, descending, visitor)
+                        : scanInPieces(below, from, to, descending, visitor, costs);
             }
         };
+    }
+
+    /**
+     * Lets the first changed rows bound the scan below. Most scans of a queue end there. An unbounded cursor would
+     * first seek the next stored row, which may lie behind a long run of tombstones.
+     */
+    private boolean scanInPieces(
+            RowSource below, byte[] from, byte[] to, boolean descending, RowSource.Visitor visitor, ReadCosts costs) {
+        NavigableMap<byte[], Change> within = rows.subMap(from, true, to, false);
+        Iterator<Map.Entry<byte[], Change>> changes =
+                (descending ? within.descendingMap() : within).entrySet().iterator();
+        byte[] start = from;
+        byte[] end = to;
+        for (int seen = 0, pieces = 0; seen < LOOKAHEAD_MAX && pieces < PIECES_MAX && changes.hasNext(); seen++) {
+            Map.Entry<byte[], Change> change = changes.next();
+            byte[] value = change.getValue().value;
+            if (value != null) {
+                byte[] at = change.getKey();
+                byte[] after = KeyRange.successor(at);
+                if (!merge(below, descending ? after : start, descending ? end : at, descending, visitor, costs)
+                        || !visitor.visit(at, value.length, () -> value)) {
+                    return false;
+                }
+                start = descending ? start : after;
+                end = descending ? at : end;
+                pieces++;
+            }
+        }
+        return merge(below, start, end, descending, visitor, costs);
+    }
+
+    private boolean merge(
+            RowSource below, byte[] from, byte[] to, boolean descending, RowSource.Visitor visitor, ReadCosts costs) {
+        if (Arrays.compareUnsigned(from, to) >= 0) {
+            return true;
+        }
+        Merge merge = new Merge(rows.subMap(from, true, to, false), descending, visitor, costs);
+        List<Gap> gaps = gaps(from, to);
+        for (Gap gap : descending ? gaps.reversed() : gaps) {
+            if (!below.scan(gap.from, gap.to, descending, merge)) {
+                return false;
+            }
+        }
+        return merge.visitChangesBefore(null);
     }
 
     private boolean isInRange(byte[] rowKey) {
