@@ -185,6 +185,7 @@ class CollectionCommandsTest {
         for (String line : PARTS.lines().toList()) {
             load(line);
         }
+        assertThat(shell.err()).contains("did not follow a part of their key, such as 'jobs' in line 1");
         assertThat(out("get", "jobs", "-o", "raw")).isEqualTo("a\nb\nc\n");
     }
 

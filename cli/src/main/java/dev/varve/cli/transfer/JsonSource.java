@@ -6,6 +6,7 @@ import dev.varve.client.CollectionInfo;
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.client.Keys;
 import dev.varve.client.Listed;
 import java.io.IOException;
 import java.util.Arrays;
@@ -39,6 +40,11 @@ final class JsonSource implements Source {
     private byte @Nullable [] partsKey;
 
     private long lastPart;
+
+    /** The later parts that do not follow a part of their key. They are valid, but lines may have been lost. */
+    private long loneParts;
+
+    private String firstLonePart = "";
 
     /** @param emptyValues whether the output of etcdctl may lack all values */
     JsonSource(SourceText text, byte[] prefix, boolean emptyValues) throws IOException {
@@ -98,6 +104,9 @@ final class JsonSource implements Source {
         if (part.part() > 0 && Arrays.equals(part.key(), partsKey) && part.part() != lastPart + 1) {
             throw malformed(line, "part " + part.part() + " of a collection follows part " + lastPart, null);
         }
+        if (part.part() > 0 && !Arrays.equals(part.key(), partsKey) && loneParts++ == 0) {
+            firstLonePart = Keys.show(part.key()) + " in line " + line;
+        }
         partsKey = part.key();
         lastPart = part.part();
         byte[] key = Prefix.add(prefix, part.key());
@@ -116,6 +125,10 @@ final class JsonSource implements Source {
 
     @Override
     public List<String> findings() {
+        if (loneParts > 0) {
+            return List.of(loneParts + " later parts of collections did not follow a part of their key, such as "
+                    + firstLonePart + ". They were added to what the server had.");
+        }
         return etcd == null ? List.of() : etcd.findings();
     }
 
