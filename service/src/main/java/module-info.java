@@ -2,15 +2,16 @@
 module dev.varve.service {
     requires transitive dev.varve.commands;
     requires transitive dev.varve.protocol;
+    requires transitive dev.varve.redis;
     requires transitive dev.varve.replication;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;
-    requires dev.varve.redis;
     requires org.slf4j;
     requires static transitive org.jspecify;
 
     exports dev.varve.service;
     exports dev.varve.service.admin;
     exports dev.varve.service.backup;
+    exports dev.varve.service.waits;
     exports dev.varve.service.watch;
 }

@@ -26,6 +26,7 @@ public final class RedisCommands {
         add(KeyCommands.family());
         add(KeySearch.family());
         add(ObjectCommands.family());
+        add(Publishing.family());
         add(StringCommands.family());
         add(StreamCommands.family());
         add(BitCommands.family());

@@ -16,6 +16,17 @@ public final class RedisNode implements EncodedOperation.Decoder {
     /** The first byte of encoded {@link PutItems}. */
     static final byte PUT_ITEMS = 3;
 
+    private volatile Audience audience = Audience.NOBODY;
+
+    /** The subscribers of this node. */
+    Audience audience() {
+        return audience;
+    }
+
+    public void setAudience(Audience subscribers) {
+        audience = subscribers;
+    }
+
     @Override
     public EncodedOperation decode(byte[] bytes) {
         ByteBuffer in = ByteBuffer.wrap(bytes);

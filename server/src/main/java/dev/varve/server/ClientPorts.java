@@ -6,7 +6,9 @@ import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.metrics.LogSyncMetrics;
 import dev.varve.server.metrics.MetricsPage;
+import dev.varve.server.metrics.WaitMetrics;
 import dev.varve.server.net.EventLoops;
+import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.RequestMemory;
@@ -20,6 +22,8 @@ import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.waits.WaitingMemory;
+import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 import dev.varve.storage.io.Environment;
 import io.netty.handler.ssl.SslContext;
@@ -40,6 +44,7 @@ final class ClientPorts {
     private final ServerOptions options;
     private final Environment environment;
     private final ReadPool pool;
+    private final Scripts scripts;
     private final EventLoops loops;
     private final HttpListener http;
     private final @Nullable RespListener resp;
@@ -62,6 +67,7 @@ final class ClientPorts {
         this.options = options;
         this.environment = environment;
         this.pool = pool;
+        this.scripts = scripts;
         SizeLimits limits = SizeLimits.of(options.store());
         NetworkContext network = new NetworkContext(
                 options.timeouts(),
@@ -130,14 +136,24 @@ final class ClientPorts {
         Watches watches = new Watches(served, pool);
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
         BackupService backups = new BackupService(served, pool, audit, environment);
+        ClusterAdmin admin = new ClusterAdmin(served, audit);
+        Waits waits = Waits.of(
+                served,
+                pool,
+                audit,
+                admin.questions(),
+                waitingMemory(),
+                options.respOptions().databases());
+        scripts.node().setAudience(waits.channels().audience());
         Services present = new Services(
                 new KeyValueService(served, pool),
                 watches,
-                new ClusterAdmin(served, audit),
+                waits,
+                admin,
                 new UserAdmin(served, audit, environment.random()),
                 backups,
                 audit,
-                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, more)));
+                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)));
         services = present;
         boolean closed = options.closedWithoutUsers();
         http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));
@@ -151,7 +167,13 @@ final class ClientPorts {
         }
     }
 
-    private List<Gauge> gauges(Watches watches, List<Gauge> more) {
+    /** Clients that wait get a quarter of the memory for large requests, so that they cannot stop the others. */
+    private WaitingMemory waitingMemory() {
+        MemoryBudget budget = loops.network().memory().large();
+        return new WaitingMemory(budget.capacityBytes() / 4, budget::tryGrow, budget::release);
+    }
+
+    private List<Gauge> gauges(Watches watches, Waits waits, List<Gauge> more) {
         List<Gauge> gauges = new ArrayList<>();
         gauges.add(new Gauge(
                 "varve_disk_free_bytes",
@@ -166,6 +188,7 @@ final class ClientPorts {
                 "varve_watches_behind",
                 "Open watches that read the log by themselves, because their clients are slow or have just begun.",
                 watches::behind));
+        gauges.addAll(WaitMetrics.of(waits));
         return gauges;
     }
 

@@ -108,6 +108,11 @@ public final class AccessControl {
                 this, table, login.user(), login.secret().id(), login.secret().expiresMicros(), address);
     }
 
+    /** The node itself as a caller, for reads that show nothing to a client. */
+    Caller node() {
+        return new Caller(this, table(), ADMINISTRATOR, 0, 0, "");
+    }
+
     private void requireUsers() {
         String awaited = awaited();
         if (awaited != null) {

@@ -13,12 +13,12 @@ import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
 
 /** One connection to a Redis port of this machine. It never repeats a command. Each character stands for one byte. */
-final class RedisConnection implements AutoCloseable {
+public final class RedisConnection implements AutoCloseable {
 
     private final Socket socket;
     private final InputStream in;
 
-    RedisConnection(int port) throws IOException {
+    public RedisConnection(int port) throws IOException {
         this(SocketFactory.getDefault(), port);
     }
 
@@ -33,7 +33,7 @@ final class RedisConnection implements AutoCloseable {
      * Sends a command and returns its reply: {@code +OK}, {@code -ERR ...}, {@code :1}, {@code nil}, {@code "text"},
      * {@code [a, b]}, or a map of RESP3 as <code>{key, value}</code>.
      */
-    String call(String... words) throws IOException {
+    public String call(String... words) throws IOException {
         StringBuilder command = new StringBuilder("*" + words.length + "\r\n");
         for (String word : words) {
             command.append('$')
@@ -46,7 +46,8 @@ final class RedisConnection implements AutoCloseable {
         return reply();
     }
 
-    private String reply() throws IOException {
+    /** Reads the next reply or message. */
+    public String reply() throws IOException {
         String line = line();
         if (line.equals("$-1") || line.equals("*-1") || line.equals("_")) {
             return "nil";

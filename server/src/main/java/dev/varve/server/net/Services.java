@@ -6,21 +6,24 @@ import dev.varve.service.KeyValueService;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 
 /** The services of an open store, which all ports share. */
 public record Services(
         KeyValueService keys,
         Watches watches,
+        Waits waits,
         ClusterAdmin admin,
         UserAdmin users,
         BackupService backups,
         AuditLog audit,
         MetricsPage metrics) {
 
-    /** Ends the watches and the audit log. Called when all connections are closed. */
+    /** Ends the watches, the waits and the audit log. Called when all connections are closed. */
     public void close() {
         watches.close();
+        waits.close();
         audit.close();
     }
 }

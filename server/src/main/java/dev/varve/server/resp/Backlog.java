@@ -26,7 +26,7 @@ final class Backlog {
     private static final long GIVEN_UP_BYTES_MIN = 1 << 20;
 
     /** A client that reads nothing for so long is waiting until it can send. */
-    private static final long STUCK_NANOS = TimeUnit.SECONDS.toNanos(2);
+    static final long STUCK_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final RespConnection connection;
     private final MemoryShare share;
@@ -76,9 +76,18 @@ final class Backlog {
         inputBytes = 0;
     }
 
-    /** Returns whether the socket should be read although no command can begin. */
+    /** Returns whether requests wait for the memory that the input takes. */
+    boolean isInTheWay() {
+        return holdsInput() && share.isWanted();
+    }
+
+    /**
+     * Returns whether the socket should be read although no command can begin. Only reading shows that a blocked client
+     * has left.
+     */
     boolean takesInput() {
-        return !connection.channel().isWritable() && share.tryHold(neededBytes() + STEP_BYTES, false);
+        return (!connection.channel().isWritable() || connection.blocked() != null)
+                && share.tryHold(neededBytes() + STEP_BYTES, false);
     }
 
     /** Returns whether a command should run although the client does not read. */

@@ -3,7 +3,9 @@ package dev.varve.server.resp;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
+import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommands;
+import dev.varve.service.waits.SubscriptionKind;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -61,6 +63,18 @@ final class CommandTable {
         handle("randomkey", ScanCommands::randomkey);
         handle("dbsize", ScanCommands::dbsize);
 
+        for (RedisCommand command : RedisCommands.all()) {
+            if (command.has(RedisCommand.Flag.BLOCKING)) {
+                handle(command.name(), BlockedClient.handler(command));
+            }
+        }
+        // Channels
+        subscriptions("", SubscriptionKind.CHANNEL);
+        subscriptions("p", SubscriptionKind.PATTERN);
+        subscriptions("s", SubscriptionKind.SHARD_CHANNEL);
+        add(
+                "pubsub -2 0 0 0 slow - channels:-2,numsub:-2,numpat:2,shardchannels:-2,shardnumsub:-2,help:2",
+                ChannelCommands::pubsub);
         // Transactions
         add("multi 1 0 0 0 fast,transaction noscript,loading,stale,fast,allow_busy", TransactionCommands::multi);
         add("exec 1 0 0 0 slow,transaction noscript,loading,stale,skip_slowlog", TransactionCommands::exec);
@@ -108,6 +122,13 @@ final class CommandTable {
 
     private static void subcommands(String name, String list) {
         add(Objects.requireNonNull(COMMANDS.get(name), name).withSubcommands(list));
+    }
+
+    /** Adds the two commands that begin and end one kind of subscription. */
+    private static void subscriptions(String prefix, SubscriptionKind kind) {
+        String properties = " 0 0 0 pubsub,slow pubsub,noscript,loading,stale";
+        add(prefix + "subscribe -2" + properties, ChannelCommands.subscribe(kind));
+        add(prefix + "unsubscribe -1" + properties, ChannelCommands.unsubscribe(kind));
     }
 
     private static RespCommand foreign(String name) {

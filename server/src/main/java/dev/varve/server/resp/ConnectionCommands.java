@@ -126,6 +126,7 @@ final class ConnectionCommands {
 
     static void reset(RespConnection connection, Request request, Arguments arguments) {
         connection.queue().end();
+        connection.unsubscribe();
         connection.session().reset();
         connection.login().logout();
         connection.answer(new Request(request, false), out -> out.simple("RESET"));

@@ -17,6 +17,7 @@ import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
+import dev.varve.service.waits.SubscriptionKind;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -47,6 +48,12 @@ final class RespConnection extends Connection {
     private @Nullable RespCommand lastCommand;
     private @Nullable PendingRead reading;
     private boolean awaitsAnswers;
+
+    /** Null unless a blocking command waits. */
+    private @Nullable BlockedClient blocked;
+
+    /** Null until the client subscribes or unsubscribes. */
+    private @Nullable SubscribedClient subscriber;
 
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
@@ -113,6 +120,41 @@ final class RespConnection extends Connection {
         return new RedisCall(command, arguments, session.version3(), server.node());
     }
 
+    // ---- Waiting ----
+
+    /** The blocking command that waits, or null. */
+    @Nullable
+    BlockedClient blocked() {
+        return blocked;
+    }
+
+    void setBlocked(@Nullable BlockedClient client) {
+        blocked = client;
+    }
+
+    /** The subscriptions of this connection. */
+    SubscribedClient subscriber() {
+        subscriber = subscriber == null ? new SubscribedClient(this) : subscriber;
+        return subscriber;
+    }
+
+    boolean isSubscribed() {
+        return subscriber != null && subscriber.hasSubscriptions();
+    }
+
+    /** The number of subscriptions of a kind. */
+    int subscriptions(SubscriptionKind kind) {
+        return subscriber == null ? 0 : subscriber.count(kind);
+    }
+
+    /** Ends all subscriptions without a reply. */
+    void unsubscribe() {
+        if (subscriber != null) {
+            subscriber.close();
+            subscriber = null;
+        }
+    }
+
     // ---- Commands ----
 
     @Override
@@ -171,7 +213,7 @@ final class RespConnection extends Connection {
             if (queue.isOpen() && !command.endsQueue()) {
                 queue.add(command, arguments);
                 answer(request, out -> out.simple("QUEUED"));
-            } else {
+            } else if (!ChannelCommands.answersSubscriber(this, request, command, arguments)) {
                 command.handler().handle(this, request, arguments);
             }
         } catch (CommandException e) {
@@ -267,11 +309,10 @@ final class RespConnection extends Connection {
         answered(request);
     }
 
-    /** Sends a message that answers no command, ahead of the replies that are not ready yet. */
+    /** Writes a message that answers no command, ahead of the replies that are not ready yet. It does not flush. */
     void push(int expectedBytes, Consumer<RespWriter> message) {
         message.accept(writer(session.version3(), expectedBytes));
         writeLarge();
-        flush();
     }
 
     /** Creates a writer for one reply. */
@@ -310,6 +351,10 @@ final class RespConnection extends Connection {
         writeGathered(); // The closed channel releases it.
         reader.close();
         plans.close();
+        if (blocked != null) {
+            blocked.end();
+        }
+        unsubscribe();
         queue.end();
         backlog.close();
     }
@@ -333,9 +378,17 @@ final class RespConnection extends Connection {
                     reply.request(),
                     problem.code());
         }
-        if (reply.request().silent()) {
-            return;
+        if (!reply.request().silent()) {
+            write(reply, problem);
         }
+        if (last) {
+            unsubscribe();
+        } else if (subscriber != null) {
+            subscriber.replied();
+        }
+    }
+
+    private void write(Reply reply, @Nullable Problem problem) {
         RespWriter writer = writer(reply.request().version3(), REPLY_BYTES + reply.valueBytes());
         if (problem == null || reply instanceof ReadyReply) {
             reply.write(writer);
@@ -381,6 +434,12 @@ final class RespConnection extends Connection {
         reader.tick(now);
         queue.tick(now);
         plans.tick(now);
+        if (blocked != null) {
+            blocked.tick();
+        }
+        if (subscriber != null) {
+            subscriber.tick(now);
+        }
         backlog.trim();
         // A client that does not log in is closed, even if it sends commands.
         if (now - checkedNanos > headerNanos()) {
@@ -388,6 +447,13 @@ final class RespConnection extends Connection {
             if (login.isStranger() && !server.awaitsUsers()) {
                 closeWhenSent();
             }
+        }
+    }
+
+    @Override
+    protected void finish() {
+        if (blocked != null) {
+            blocked.stop();
         }
     }
 

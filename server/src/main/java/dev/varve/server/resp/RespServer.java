@@ -39,7 +39,6 @@ final class RespServer extends PortContext {
     private final RandomGenerator random;
 
     private volatile int port;
-    private volatile String keyspaceEvents = "";
 
     /** @param version the version of this program */
     RespServer(
@@ -193,11 +192,6 @@ final class RespServer extends PortContext {
                 "maxmemory",
                 "0",
                 KEYSPACE_EVENTS,
-                keyspaceEvents);
-    }
-
-    /** Remembers a value that some programs set before they start. There are no such events. */
-    void setKeyspaceEvents(String value) {
-        keyspaceEvents = value;
+                ChannelCommands.KEYSPACE_EVENTS);
     }
 }

@@ -101,7 +101,11 @@ final class ServerCommands {
                                 "uptime_in_seconds:" + server.uptimeSeconds(),
                                 "uptime_in_days:" + TimeUnit.SECONDS.toDays(server.uptimeSeconds())),
                 "Clients",
-                        lines("connected_clients:" + connection.loop().network().connections(), "blocked_clients:0"),
+                        lines(
+                                "connected_clients:"
+                                        + connection.loop().network().connections(),
+                                "blocked_clients:"
+                                        + server.services().waits().waiters().count()),
                 "Memory", lines("used_memory:" + (memory.totalMemory() - memory.freeMemory())),
                 "Stats",
                         lines(
@@ -146,8 +150,8 @@ final class ServerCommands {
                 throw new CommandException("ERR CONFIG SET cannot change '" + arguments.shown(i)
                         + "'. Set the options of Varve when you start the server");
             }
+            ChannelCommands.checkKeyspaceEvents(arguments.kept(i + 1));
         }
-        server.setKeyspaceEvents(arguments.kept(3));
         return Plan.reply(ReplyWriter::ok);
     }
 

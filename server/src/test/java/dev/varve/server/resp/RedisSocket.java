@@ -116,7 +116,7 @@ public final class RedisSocket implements AutoCloseable {
                 text += " " + new String(in.readNBytes(length), ISO_8859_1);
                 in.readNBytes(2);
             }
-        } else if (type == '*' || type == '%' || type == '~') {
+        } else if (type == '*' || type == '%' || type == '~' || type == '>') {
             int count = Integer.parseInt(line.substring(1)) * (type == '%' ? 2 : 1);
             for (int i = 0; i < count; i++) {
                 elements.add(read());

@@ -130,7 +130,9 @@ class PatienceTest {
 
     /** The next reply belongs to the next command. */
     private static void assertUsable(Client client) throws IOException {
-        if (client.row.isRedis()) {
+        if (client.row.subscribes()) {
+            assertThat(client.wire.call("PING", "mine").text()).endsWith("pong\r\n$4\r\nmine\r\n");
+        } else if (client.row.isRedis()) {
             assertThat(client.wire.call("ECHO", "mine").text())
                     .as("after %s", client.row)
                     .isEqualTo(client.row.isFor("multi") ? "+QUEUED\r\n" : "$4\r\nmine\r\n");
@@ -145,6 +147,8 @@ class PatienceTest {
     void aRedisConnectionRestsForEverAndAnHttpConnectionUntilItsTimeout() throws IOException {
         List<Client> clients = clients();
         Wire unused = connect(true);
+        Wire blocked = connect(true);
+        blocked.send(Wire.command(List.of("BLPOP", "morning", "0")));
         Wire blankLine = connect(true);
         blankLine.send(List.of("\r\n".getBytes(StandardCharsets.US_ASCII)));
 
@@ -160,6 +164,8 @@ class PatienceTest {
         pass(Duration.ofHours(10));
 
         assertThat(connect(true).call("SET", "app/morning", "1").text()).startsWith("+OK");
+        assertThat(unused.call("RPUSH", "morning", "job").text()).startsWith(":1");
+        assertThat(blocked.reply().text()).endsWith("job\r\n");
         assertThat(unused.call("PING").text()).startsWith("+PONG");
         assertThat(blankLine.call("PING").text()).startsWith("+PONG");
         for (Client client : clients) {
@@ -224,7 +230,9 @@ class PatienceTest {
                 assertThat(since.changes()).allMatch(Change.Expire.class::isInstance);
             }
         }
-        assertThat(metric("varve_request_memory_bytes")).isZero();
+        while (metric("varve_request_memory_bytes") > 0) { // Subscriptions end on another thread.
+            pass(Duration.ZERO);
+        }
     }
 
     @Test
@@ -237,8 +245,8 @@ class PatienceTest {
             if (client.watches()) {
                 continue; // It may take any time, and catches up from the log.
             }
-            if (client.row.isFor("multi")) {
-                client.wire.call("DISCARD");
+            if (client.row.isFor("multi") || client.row.subscribes()) {
+                client.wire.call("RESET");
             }
             Row read = new Row(
                     Row.Need.READ,

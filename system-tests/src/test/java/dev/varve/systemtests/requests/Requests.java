@@ -180,7 +180,8 @@ final class Requests {
             """;
 
     /** The rows of further families of commands, in the form of {@link #REDIS}. */
-    private static final List<String> FAMILIES = List.of(CollectionRequests.REDIS, StreamRequests.REDIS);
+    private static final List<String> FAMILIES =
+            List.of(ChannelRequests.REDIS, CollectionRequests.REDIS, StreamRequests.REDIS);
 
     /** Of the families' rows that take no large input, a sample has one in so many. */
     private static final int SAMPLE_STEP = 10;

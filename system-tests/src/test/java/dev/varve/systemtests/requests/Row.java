@@ -54,8 +54,14 @@ record Row(Need need, String line, @Nullable String body) {
 
     /** Returns whether the command cannot be queued in a transaction. */
     boolean endsTransaction() {
-        return List.of("multi", "exec", "discard", "watch", "quit", "reset").stream()
-                .anyMatch(this::isFor);
+        return subscribes()
+                || List.of("multi", "exec", "discard", "watch", "quit", "reset", "pubsub").stream()
+                        .anyMatch(this::isFor);
+    }
+
+    /** Returns whether the connection takes only a subscriber's commands afterwards. */
+    boolean subscribes() {
+        return List.of("subscribe", "psubscribe", "ssubscribe").stream().anyMatch(this::isFor);
     }
 
     /**

@@ -1,4 +1,4 @@
-package dev.varve.commands.operations;
+package dev.varve.redis;
 
 import java.util.function.IntConsumer;
 
@@ -12,7 +12,7 @@ public interface Audience {
     /**
      * Counts the subscriptions that match a channel. It never blocks.
      *
-     * @param spend receives the work before it is done, in the steps of {@link KeyView#spend}
+     * @param spend receives the work before it is done, in the steps of {@code KeyView.spend}
      */
     long receivers(byte[] channel, boolean sharded, IntConsumer spend);
 }

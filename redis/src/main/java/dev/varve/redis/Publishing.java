@@ -1,0 +1,40 @@
+package dev.varve.redis;
+
+import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.storage.format.ClusterLevel;
+
+/** The commands that publish. A message is part of a write, so transactions and scripts can publish as well. */
+public final class Publishing {
+
+    /** The time to match a channel with patterns grows with its length. */
+    public static final int CHANNEL_BYTES_MAX = 4 << 10;
+
+    private Publishing() {}
+
+    static Family family() {
+        return new Family("pubsub", ClusterLevel.REDIS)
+                .write("publish", 3, Keys.NONE, (call, out) -> publish(call, false, out), Flag.FAST, Flag.DENY_OOM)
+                .write("spublish", 3, Keys.NONE, (call, out) -> publish(call, true, out), Flag.FAST, Flag.DENY_OOM);
+    }
+
+    private static void publish(Call call, boolean sharded, ReplyWriter out) {
+        byte[] channel = channel(call, 1);
+        long receivers = call.node().audience().receivers(channel, sharded, call.view()::spend);
+        call.view().publish(channel, call.bytes(2), sharded);
+        out.integer(receivers);
+    }
+
+    /**
+     * Returns an argument that is a channel or a pattern.
+     *
+     * @throws CommandException if it is too long
+     */
+    public static byte[] channel(Arguments arguments, int index) {
+        byte[] name = arguments.bytes(index);
+        if (name.length > CHANNEL_BYTES_MAX) {
+            throw new CommandException("ERR the channel or pattern has " + name.length + " bytes, the limit is "
+                    + CHANNEL_BYTES_MAX + ". Use a shorter name");
+        }
+        return name;
+    }
+}

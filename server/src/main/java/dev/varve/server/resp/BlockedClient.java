@@ -1,0 +1,240 @@
+package dev.varve.server.resp;
+
+import dev.varve.protocol.Problem;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.Demand;
+import dev.varve.redis.RedisCommand;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.service.waits.Waiter;
+import dev.varve.service.waits.Waiters;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection while it runs a blocking command. Later commands wait until this one is answered. A try is never given
+ * up, because only its reply says whether it has taken an element. Used only on the connection's event loop.
+ */
+final class BlockedClient implements Waiter {
+
+    private static final int REPLY_BYTES = 64;
+
+    private final RespConnection connection;
+    private final Request request;
+    private final RedisCommand command;
+    private final Demand demand;
+
+    private Waiters.@Nullable Wait wait;
+    private @Nullable Future<?> timer;
+    private boolean trying;
+    private boolean ended;
+
+    /** What to do if the try in progress finds nothing; null to go on waiting. */
+    private @Nullable Runnable ifEmpty;
+
+    private BlockedClient(RespConnection connection, Request request, RedisCommand command, Demand demand) {
+        this.connection = connection;
+        this.request = request;
+        this.command = command;
+        this.demand = demand;
+    }
+
+    /** Returns the handler of a blocking command outside transactions. */
+    static RespCommand.Handler handler(RedisCommand command) {
+        return (connection, request, arguments) -> {
+            Demand demand = Demand.of(command, arguments);
+            if (demand == null) {
+                connection.plans().run(request, connection.call(command, arguments));
+            } else {
+                connection.reader().whenFirst(new BlockedClient(connection, request, command, demand)::begin);
+            }
+        };
+    }
+
+    private void begin() {
+        try {
+            requireRights();
+            if (connection.loop().network().draining()) {
+                throw stopping();
+            }
+            wait = connection.server().services().waits().waiters().add(demand, this);
+        } catch (CommandException e) {
+            reply(out -> out.error(e.reply()));
+            return;
+        } catch (ServiceException e) {
+            fail(e);
+            return;
+        }
+        connection.reader().releaseLease(); // The wait counts the arguments from now on.
+        connection.setBlocked(this);
+        if (demand.timeoutMillis() > 0) {
+            timer = connection
+                    .loop()
+                    .eventLoop()
+                    .schedule(() -> connection.guard(this::expire), demand.timeoutMillis(), TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void requireRights() {
+        Caller caller = connection.login().caller();
+        Permission permission = command.has(RedisCommand.Flag.READ_ONLY) ? Permission.READ : Permission.WRITE;
+        Arguments arguments = demand.arguments();
+        for (int index : command.keys().indexes(arguments)) {
+            caller.require(permission, arguments.key(index));
+        }
+    }
+
+    private void expire() {
+        if (ifEmpty == null) {
+            ifEmpty = this::timedOut;
+        }
+        Objects.requireNonNull(wait).expire();
+    }
+
+    // ---- Calls of the service ----
+
+    @Override
+    public Executor thread() {
+        return connection.loop().eventLoop();
+    }
+
+    @Override
+    public void attempt(Arguments arguments) {
+        connection.guard(() -> {
+            if (ended || hangsUp()) {
+                return;
+            }
+            trying = true;
+            try {
+                connection
+                        .plans()
+                        .attempt(request, connection.call(command, arguments).untilKnown(), this::tried);
+            } catch (ServiceException e) {
+                fail(e);
+            }
+        });
+    }
+
+    private void tried(byte[] reply, @Nullable Problem problem) {
+        trying = false;
+        if (ended) {
+            return;
+        } else if (problem != null) {
+            end();
+            connection.answerProblem(answered(), problem);
+        } else if (!isNil(reply)) {
+            end();
+            connection.send(answered(), reply.length, out -> out.encoded(reply));
+        } else if (ifEmpty != null) {
+            ifEmpty.run();
+        } else if (!hangsUp()) {
+            Objects.requireNonNull(wait).foundNothing();
+        }
+    }
+
+    private static boolean isNil(byte[] reply) {
+        return reply[0] == '_' || ((reply[0] == '*' || reply[0] == '$') && reply[1] == '-');
+    }
+
+    @Override
+    public void timedOut() {
+        connection.guard(() -> {
+            try {
+                requireRights(); // The reply says that the keys are empty.
+                reply(RespWriter::nilArray);
+            } catch (ServiceException e) {
+                fail(e);
+            }
+        });
+    }
+
+    @Override
+    public void failed(ServiceException failure) {
+        connection.guard(() -> fail(failure));
+    }
+
+    // ---- Calls of the connection ----
+
+    /** Called some times a second. */
+    void tick() {
+        if (!hangsUp() && connection.backlog().isInTheWay()) {
+            interrupt(() -> reply(out -> out.error(RespServer.noMemory("the commands behind this one"))));
+        }
+    }
+
+    /** Closes the connection if the client has closed its side, so that it takes no element. Returns whether it did. */
+    private boolean hangsUp() {
+        if (trying || !connection.inputEnded()) {
+            return false;
+        }
+        end();
+        connection.closeWhenSent();
+        return true;
+    }
+
+    /** Ends the wait for {@code CLIENT UNBLOCK}, as a timeout does or with an error. */
+    void unblock(boolean withError) {
+        interrupt(
+                withError
+                        ? () -> reply(out -> out.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"))
+                        : () -> reply(RespWriter::nilArray));
+    }
+
+    /** Ends the wait, because the server is stopping. */
+    void stop() {
+        interrupt(() -> fail(stopping()));
+    }
+
+    private static ServiceException stopping() {
+        return new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping; nothing was changed");
+    }
+
+    private void interrupt(Runnable answer) {
+        if (trying) {
+            ifEmpty = answer;
+        } else {
+            answer.run();
+        }
+    }
+
+    /** Ends the wait without a reply. */
+    void end() {
+        if (!ended && wait != null) {
+            connection.setBlocked(null);
+            wait.end();
+        }
+        ended = true;
+        if (timer != null) {
+            timer.cancel(false);
+        }
+    }
+
+    // ---- Replies ----
+
+    private void reply(Consumer<RespWriter> reply) {
+        if (!ended) {
+            end();
+            connection.send(answered(), REPLY_BYTES, reply);
+        }
+    }
+
+    private void fail(ServiceException failure) {
+        if (!ended) {
+            end();
+            connection.fail(answered(), failure);
+        }
+    }
+
+    /** Returns the request as if it began now. The wait is no latency, and would hide slow requests in the metrics. */
+    private Request answered() {
+        long now = connection.loop().now();
+        return new Request(
+                request.kind(), request.command(), request.key(), now, now, request.version3(), request.silent());
+    }
+}

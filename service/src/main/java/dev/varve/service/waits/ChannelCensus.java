@@ -1,0 +1,195 @@
+package dev.varve.service.waits;
+
+import dev.varve.redis.Glob;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import dev.varve.service.admin.Questions;
+import dev.varve.service.waits.Topics.Topic;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/**
+ * Counts the subscribers of all nodes, for {@code PUBSUB}. A node that does not answer within a second is left out.
+ * {@code docs/formats/raft-messages.md} has the format of questions and answers. Thread-safe.
+ */
+public final class ChannelCensus {
+
+    /** The limit for a question, and for the answer of one node. */
+    public static final int BYTES_MAX = 1 << 20;
+
+    private static final long SEARCH_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** The kinds by their numbers in a question. */
+    private static final List<SubscriptionKind> KINDS =
+            List.of(SubscriptionKind.CHANNEL, SubscriptionKind.PATTERN, SubscriptionKind.SHARD_CHANNEL);
+
+    private static final byte MATCHING = 0;
+    private static final byte NAMED = 1;
+
+    private static final byte COMPLETE = 0;
+    private static final byte TOO_LARGE = 1;
+    private static final byte BUSY = 2;
+
+    private final Channels channels;
+    private final Questions questions;
+    private final ReadPool pool;
+    private final LongSupplier ticker;
+
+    /** Creates the census, which answers the questions of other nodes from now on. */
+    public static ChannelCensus of(Channels channels, Questions questions, ReadPool pool, LongSupplier ticker) {
+        ChannelCensus census = new ChannelCensus(channels, questions, pool, ticker);
+        questions.answer(Questions.Topic.CHANNELS, census::answer);
+        return census;
+    }
+
+    private ChannelCensus(Channels channels, Questions questions, ReadPool pool, LongSupplier ticker) {
+        this.channels = channels;
+        this.questions = questions;
+        this.pool = pool;
+        this.ticker = ticker;
+    }
+
+    /** Returns the channels that have subscribers, match a pattern, and are readable for the caller. */
+    public CompletionStage<List<byte[]>> channels(Caller caller, SubscriptionKind kind, byte[] pattern) {
+        caller.require(Permission.ANY_USER);
+        return ask(kind, MATCHING, List.of(pattern))
+                .thenApply(counts -> counts.keySet().stream()
+                        .filter(channel -> Channels.mayRead(caller, channel))
+                        .toList());
+    }
+
+    /** Returns the number of different patterns that have subscribers. */
+    public CompletionStage<Integer> patterns(Caller caller) {
+        caller.require(Permission.ANY_USER);
+        return ask(SubscriptionKind.PATTERN, MATCHING, List.of(Names.bytes("*")))
+                .thenApply(Map::size);
+    }
+
+    /** Returns the number of subscribers of each channel. The caller needs the right to read them. */
+    public CompletionStage<List<Long>> subscribers(Caller caller, SubscriptionKind kind, List<byte[]> names) {
+        names.stream()
+                .filter(name -> !Channels.mayRead(caller, name))
+                .forEach(name -> caller.require(Permission.READ, name));
+        return ask(kind, NAMED, names)
+                .thenApply(counts -> names.stream()
+                        .map(name -> counts.getOrDefault(name, 0L))
+                        .toList());
+    }
+
+    private CompletionStage<NavigableMap<byte[], Long>> ask(SubscriptionKind kind, byte form, List<byte[]> names) {
+        ByteArrayOutputStream question = new ByteArrayOutputStream();
+        question.write(KINDS.indexOf(kind));
+        question.write(form);
+        for (byte[] name : names) {
+            write(question, name);
+            if (question.size() > BYTES_MAX) {
+                throw tooLarge();
+            }
+        }
+        return questions
+                .askAll(Questions.Topic.CHANNELS, question.toByteArray())
+                .thenApply(ChannelCensus::sum);
+    }
+
+    private static NavigableMap<byte[], Long> sum(List<byte[]> answers) {
+        NavigableMap<byte[], Long> counts = new TreeMap<>(Arrays::compareUnsigned);
+        for (byte[] answer : answers) {
+            ByteBuffer in = ByteBuffer.wrap(answer);
+            byte status = in.get();
+            if (status == TOO_LARGE) {
+                throw tooLarge();
+            } else if (status != COMPLETE) {
+                throw new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk");
+            }
+            while (in.hasRemaining()) {
+                counts.merge(read(in), (long) in.getInt(), Long::sum);
+            }
+        }
+        return counts;
+    }
+
+    private static ServiceException tooLarge() {
+        return new ServiceException(
+                ServiceException.Kind.TOO_LARGE,
+                "the names have more than " + BYTES_MAX + " bytes, or finding them takes more than 500 ms. Name"
+                        + " fewer channels, or use a narrower pattern");
+    }
+
+    private CompletionStage<byte[]> answer(byte[] question) {
+        CompletableFuture<byte[]> answer = new CompletableFuture<>();
+        Runnable search = () -> {
+            try {
+                answer.complete(search(ByteBuffer.wrap(question)));
+            } catch (RuntimeException e) { // Such as a malformed question.
+                answer.completeExceptionally(e);
+            }
+        };
+        channels.afterChanges(() -> {
+            if (!pool.begin(search)) {
+                answer.complete(new byte[] {BUSY});
+            }
+        });
+        return answer;
+    }
+
+    private byte[] search(ByteBuffer question) {
+        SubscriptionKind kind = KINDS.get(question.get());
+        ByteArrayOutputStream answer = new ByteArrayOutputStream();
+        answer.write(COMPLETE);
+        Glob pattern = question.get() == MATCHING ? new Glob(read(question)) : null;
+        long deadline = ticker.getAsLong() + SEARCH_NANOS_MAX;
+        for (Topic topic :
+                pattern == null ? named(kind, question) : channels.topics().all(kind)) {
+            if (pattern == null || pattern.matches(topic.bytes)) {
+                write(answer, topic.bytes);
+                write(answer, topic.count());
+            }
+            if (answer.size() > BYTES_MAX || (pattern != null && ticker.getAsLong() - deadline > 0)) {
+                return new byte[] {TOO_LARGE};
+            }
+        }
+        return answer.toByteArray();
+    }
+
+    private List<Topic> named(SubscriptionKind kind, ByteBuffer names) {
+        List<Topic> found = new ArrayList<>();
+        while (names.hasRemaining()) {
+            Topic topic = channels.topics().find(kind, Names.of(read(names)));
+            if (topic != null) {
+                found.add(topic);
+            }
+        }
+        return found.stream().distinct().toList();
+    }
+
+    private static void write(ByteArrayOutputStream out, byte[] name) {
+        write(out, name.length);
+        out.writeBytes(name);
+    }
+
+    private static void write(ByteArrayOutputStream out, int number) {
+        out.writeBytes(ByteBuffer.allocate(Integer.BYTES).putInt(number).array());
+    }
+
+    private static byte[] read(ByteBuffer in) {
+        int length = in.getInt();
+        if (length < 0 || length > in.remaining()) {
+            throw new IllegalArgumentException("a name is longer than its message");
+        }
+        byte[] name = new byte[length];
+        in.get(name);
+        return name;
+    }
+}

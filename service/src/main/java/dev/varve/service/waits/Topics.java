@@ -1,0 +1,158 @@
+package dev.varve.service.waits;
+
+import dev.varve.redis.Audience;
+import dev.varve.redis.Glob;
+import dev.varve.service.ServiceException;
+import java.util.Collection;
+import java.util.EnumMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The channels and patterns that have subscribers on this node. Only the follower's thread changes them and reads their
+ * subscribers. Any thread may read their names and counts.
+ */
+final class Topics implements Audience {
+
+    /** The beginning of the channels and patterns that get keyspace notifications. */
+    static final String NOTIFIED = "__key";
+
+    /**
+     * The limit for the sum of the patterns' weights. The time to match a channel is at most this sum times the length
+     * of the channel.
+     */
+    static final int WEIGHT_MAX = 32 << 10;
+
+    /** So many comparisons of bytes count as one step of a command. */
+    private static final int STEP_BYTES = 64;
+
+    /** A channel or a pattern, with its subscribers. */
+    static final class Topic {
+        final String name;
+        final byte[] bytes;
+        final Set<Subscriber> subscribers = new LinkedHashSet<>(2);
+        private final @Nullable Glob pattern;
+        private volatile int count;
+
+        private Topic(SubscriptionKind kind, String name) {
+            this.name = name;
+            this.bytes = Names.bytes(name);
+            this.pattern = kind == SubscriptionKind.PATTERN ? new Glob(bytes) : null;
+        }
+
+        boolean isPattern() {
+            return pattern != null;
+        }
+
+        int count() {
+            return count;
+        }
+
+        /** The length of a pattern from its first wildcard on, at least 1; 0 for a channel. */
+        private int weight() {
+            return pattern == null ? 0 : Math.max(1, bytes.length - pattern.prefix().length);
+        }
+    }
+
+    private final Map<SubscriptionKind, Map<String, Topic>> byKind = new EnumMap<>(SubscriptionKind.class);
+    private volatile int weight;
+    private int notified;
+
+    Topics() {
+        for (SubscriptionKind kind : SubscriptionKind.values()) {
+            byKind.put(kind, new ConcurrentHashMap<>());
+        }
+    }
+
+    private Map<String, Topic> of(SubscriptionKind kind) {
+        return Objects.requireNonNull(byKind.get(kind));
+    }
+
+    Collection<Topic> all(SubscriptionKind kind) {
+        return of(kind).values();
+    }
+
+    @Nullable
+    Topic find(SubscriptionKind kind, String name) {
+        return of(kind).get(name);
+    }
+
+    /**
+     * Checks that subscriptions can be added.
+     *
+     * @throws ServiceException if matching all patterns would take too long
+     */
+    void requireRoom(SubscriptionKind kind, Collection<String> names) {
+        long sum = weight
+                + names.stream()
+                        .filter(name -> kind == SubscriptionKind.PATTERN && find(kind, name) == null)
+                        .mapToLong(name -> new Topic(kind, name).weight())
+                        .sum();
+        if (sum > WEIGHT_MAX) {
+            throw new ServiceException(
+                    ServiceException.Kind.TOO_LARGE,
+                    "the patterns on this node would have " + sum + " bytes from their first wildcard on, the limit is "
+                            + WEIGHT_MAX + ". Subscribe to channels, or use fewer or shorter patterns");
+        }
+    }
+
+    /** Adds a subscription that does not exist yet. */
+    Topic add(SubscriptionKind kind, String name, Subscriber subscriber) {
+        Topic topic = of(kind).computeIfAbsent(name, absent -> new Topic(kind, name));
+        topic.subscribers.add(subscriber);
+        topic.count = topic.subscribers.size();
+        if (topic.count == 1) {
+            account(topic, 1);
+        }
+        return topic;
+    }
+
+    void remove(SubscriptionKind kind, Topic topic, Subscriber subscriber) {
+        topic.subscribers.remove(subscriber);
+        topic.count = topic.subscribers.size();
+        if (topic.count == 0) {
+            of(kind).remove(topic.name);
+            account(topic, -1);
+        }
+    }
+
+    private void account(Topic topic, int sign) {
+        int before = weight;
+        weight = before + sign * topic.weight();
+        notified += topic.name.startsWith(NOTIFIED) ? sign : 0;
+    }
+
+    /** Returns whether anybody can get keyspace notifications. */
+    boolean wantNotifications() {
+        return notified > 0;
+    }
+
+    /** Visits the topics that match a channel: first the channel itself, then the patterns. */
+    void forEachMatch(byte[] channel, boolean sharded, Consumer<Topic> visitor) {
+        Topic exact = find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, Names.of(channel));
+        if (exact != null) {
+            visitor.accept(exact);
+        }
+        if (!sharded && weight > 0) {
+            for (Topic topic : all(SubscriptionKind.PATTERN)) {
+                if (Objects.requireNonNull(topic.pattern).matches(channel)) {
+                    visitor.accept(topic);
+                }
+            }
+        }
+    }
+
+    @Override
+    public long receivers(byte[] channel, boolean sharded, IntConsumer spend) {
+        spend.accept(sharded ? 1 : 1 + weight * (1 + channel.length / STEP_BYTES));
+        long[] sum = {0};
+        forEachMatch(channel, sharded, topic -> sum[0] += topic.count);
+        return sum[0];
+    }
+}

@@ -1,0 +1,188 @@
+package dev.varve.service.waits;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.redis.Arguments;
+import dev.varve.redis.Demand;
+import dev.varve.redis.RedisCommands;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.StandaloneStore;
+import dev.varve.service.AuditLog;
+import dev.varve.service.LocalKeys;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What happens to waiting clients when their node loses its leader, or replaces its store. */
+@Timeout(120)
+class WaitsTest {
+
+    private static final Executor DIRECT = Runnable::run;
+
+    private final AtomicLong skippedNanos = new AtomicLong();
+    private final WaitingMemory memory = new WaitingMemory(1 << 20, bytes -> true, bytes -> {});
+    private volatile boolean cutOff;
+    private volatile ServedStore present;
+    private Waiters waiters;
+    private Channels channels;
+
+    /** Records what a waiter or a subscriber is told. */
+    private static final class Client implements Waiter, Subscriber, Channels.Confirmations {
+        private final BlockingQueue<String> events = new LinkedBlockingQueue<>();
+
+        @Override
+        public Executor thread() {
+            return DIRECT;
+        }
+
+        @Override
+        public void attempt(Arguments arguments) {
+            events.add("attempt");
+        }
+
+        @Override
+        public void timedOut() {
+            events.add("timed out");
+        }
+
+        @Override
+        public void failed(ServiceException failure) {
+            events.add(failure.kind().name());
+        }
+
+        @Override
+        public void receive(byte @Nullable [] pattern, Message message) {
+            events.add(Names.of(message.payload()));
+        }
+
+        @Override
+        public void flush() {}
+
+        @Override
+        public void disconnect(String reason) {
+            events.add(reason);
+        }
+
+        @Override
+        public void confirmed(byte @Nullable [] name, int count) {}
+
+        @Override
+        public void done() {
+            events.add("done");
+        }
+    }
+
+    private static ServedStore open(Path directory) {
+        return new StandaloneStore(Store.open(directory, StoreOptions.defaults()), "a", DIRECT);
+    }
+
+    @BeforeEach
+    @SuppressWarnings("unchecked")
+    void start(@TempDir Path directory) {
+        present = open(directory);
+        ServedStore node = (ServedStore) Proxy.newProxyInstance(
+                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
+                    if (method.getName().equals("nanos")) {
+                        return System.nanoTime() + skippedNanos.get();
+                    } else if (method.getName().equals("awaitCurrent") && cutOff) {
+                        skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(3));
+                        ((Consumer<StoreException>) arguments[2])
+                                .accept(new StoreException(StoreException.Kind.NO_LEADER, "no leader"));
+                        return null;
+                    }
+                    try {
+                        return method.invoke(present, arguments);
+                    } catch (InvocationTargetException e) {
+                        throw e.getCause();
+                    }
+                });
+        AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
+        waiters = new Waiters(node, new LocalKeys(node, new ReadPool(DIRECT, 1), audit), memory);
+        channels = new Channels(node, memory, 16);
+    }
+
+    @AfterEach
+    void stop() {
+        waiters.close();
+        channels.close();
+        present.close();
+    }
+
+    private Client subscriber() throws InterruptedException {
+        Client client = new Client();
+        channels.open(client).add(SubscriptionKind.CHANNEL, List.of(Names.bytes("news")), 1, client);
+        assertThat(client.events.take()).isEqualTo("done");
+        return client;
+    }
+
+    private Waiters.Wait block(Client client, String line) {
+        Arguments arguments = new Arguments(
+                Arrays.stream(line.split(" ", -1)).map(Names::bytes).toArray(byte[][]::new));
+        int before = waiters.count();
+        Demand demand = Demand.of(Objects.requireNonNull(RedisCommands.find(arguments.bytes(0))), arguments);
+        Waiters.Wait wait = waiters.add(Objects.requireNonNull(demand), client);
+        while (waiters.count() == before && !Thread.currentThread().isInterrupted()) {
+            LockSupport.parkNanos(100_000);
+        }
+        return wait;
+    }
+
+    @Test
+    void aNodeWithoutALeaderSendsItsClientsAway() throws InterruptedException {
+        Client subscriber = subscriber();
+        Client waiter = new Client();
+        Client impatient = new Client();
+        block(waiter, "BLPOP k 0");
+        Waiters.Wait limited = block(impatient, "BLPOP k 1");
+
+        cutOff = true;
+        limited.expire();
+
+        assertThat(impatient.events.take()).as("nil needs a leader").isEqualTo("NO_LEADER");
+        assertThat(waiter.events.take()).isEqualTo("NO_LEADER");
+        assertThat(subscriber.events.take()).contains("no leader for 10 s");
+    }
+
+    @Test
+    void aReplacedStoreDisconnectsSubscribersAndKeepsWaiters(@TempDir Path other) throws InterruptedException {
+        Client subscriber = subscriber();
+        Client waiter = new Client();
+        Waiters.Wait wait = block(waiter, "BLPOP k 1");
+
+        ServedStore before = present;
+        ServedStore after = open(other);
+        after.store().put(Names.bytes("k"), Names.bytes("text"), Durability.MAJORITY);
+        present = after;
+        before.close();
+
+        assertThat(subscriber.events.take()).contains("skipped");
+        wait.expire();
+        assertThat(waiter.events.take()).isEqualTo("timed out");
+        Client later = subscriber();
+        channels.announce(Names.bytes("news"), Names.bytes("hello"));
+        assertThat(later.events.take()).isEqualTo("hello");
+    }
+}
