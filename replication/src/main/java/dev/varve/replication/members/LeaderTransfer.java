@@ -16,9 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves leadership away from this node when it stops, when its disk fills up, or when its disk is slow.
+ * Moves leadership away from this node when it stops, when its disk fills up or is slow, or when the other nodes cannot
+ * connect to it. They could then forward no write to it.
  *
- * <p>Because of its disk it does so only if the other nodes are a majority without it. Elections and writes both need a
+ * <p>Unless it stops, it does so only if the other nodes are a majority without it. Elections and writes both need a
  * majority, so nothing would be gained if this node had to be part of it.
  *
  * <p>If a successor does not take over, the cluster has no leader for half a second. Therefore the next attempt comes
@@ -125,6 +126,8 @@ public final class LeaderTransfer {
         long room = store.needsSpace() ? 0 : store.logRoom();
         if (room < LEAST_ROOM_BYTES) {
             move(statuses.successor(voters, ROOM_FACTOR * room), "the disk of this node is nearly full");
+        } else if (statuses.isReachedByNone(voters)) {
+            move(statuses.successor(voters), "the other nodes cannot connect to this one. Check its --raft port");
         } else if (slow) {
             slowDisk.goes(now);
             move(

@@ -38,6 +38,9 @@ public final class PeerStatusTable {
     private static final long ASK_MILLIS = 500;
     private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+    /** A node that answers so many questions, and asks none itself, cannot connect to this node. */
+    private static final int ONE_WAY_ANSWERS = 10;
+
     private final RaftTransport transport;
 
     /** The nodes of {@code --peers}, and those that have asked this one. */
@@ -50,6 +53,10 @@ public final class PeerStatusTable {
     private final Ticker ticker;
     private final Supplier<PeerStatus> own;
     private final Map<String, Heard> heard = new ConcurrentHashMap<>();
+
+    /** How often each node has answered since it last asked. Unlike a time, that does not grow during a pause. */
+    private final Map<String, Integer> answersInARow = new ConcurrentHashMap<>();
+
     private volatile boolean closed;
 
     /**
@@ -206,6 +213,7 @@ public final class PeerStatusTable {
             String listens = in.text();
             told.told(from, in.textOr(""), listens);
             this.peers.add(from);
+            answersInARow.remove(from);
             reply.answer(own.get().encode());
         });
     }
@@ -242,6 +250,7 @@ public final class PeerStatusTable {
             @Override
             public void answered(byte[] body) {
                 heard.put(peer, new Heard(PeerStatus.decode(body), ticker.nanos(), ticker.elapsedNanos()));
+                answersInARow.merge(peer, 1, Integer::sum);
             }
 
             @Override
@@ -322,6 +331,13 @@ public final class PeerStatusTable {
     /** Returns whether the other nodes that can lead are a majority. Only then do writes not need this node's disk. */
     boolean canDoWithoutThis(List<String> voters) {
         return able(voters).size() > voters.size() / 2;
+    }
+
+    /** Returns whether this node reaches other voters, but none of them can connect to it. */
+    boolean isReachedByNone(List<String> voters) {
+        Set<String> reached = others(voters).keySet();
+        return !reached.isEmpty()
+                && reached.stream().allMatch(node -> answersInARow.getOrDefault(node, 0) >= ONE_WAY_ANSWERS);
     }
 
     /** Returns the other voters that can lead: they can be reached, have not failed, and have space on their disks. */

@@ -74,8 +74,11 @@ final class PeerLink {
     /** The address of that attempt. */
     private @Nullable InetSocketAddress attemptAddress;
 
-    /** True if the last attempt got no response at all, for example because the peer's machine is off. */
-    private boolean silent;
+    /**
+     * The address at which the last attempt got no response at all, for example because the peer's machine is off.
+     * Calls do not wait for another attempt there: JRaft holds its lock meanwhile.
+     */
+    private @Nullable InetSocketAddress silent;
 
     private volatile String lastFailure = "";
 
@@ -173,7 +176,7 @@ final class PeerLink {
             return;
         }
         Channel channel = live;
-        if (channel == null && (!connect() || silent)) {
+        if (channel == null && (!connect() || (silent != null && silent.equals(attemptAddress)))) {
             finish(call, null, new NotSentException("there is no connection to " + peer + ": " + lastFailure));
             return;
         }
@@ -361,7 +364,7 @@ final class PeerLink {
             return;
         }
         connecting = false;
-        silent = false;
+        silent = null;
         live = channel;
         lastFailure = "";
         loggedFailures.clear();
@@ -423,8 +426,12 @@ final class PeerLink {
             limit.failed(attemptNanos);
             long now = transport.ticker().nanos();
             retryNanos = now + RETRY_NANOS;
-            silent = now - attemptNanos
-                    >= TimeUnit.MILLISECONDS.toNanos(transport.options().connectMillis()) / 2;
+            if (now - attemptNanos
+                    >= TimeUnit.MILLISECONDS.toNanos(transport.options().connectMillis()) / 2) {
+                silent = tried;
+            } else if (tried.equals(silent)) {
+                silent = null;
+            }
         }
         lastFailure = why;
         connecting = false;

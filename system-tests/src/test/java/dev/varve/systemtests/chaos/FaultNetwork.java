@@ -64,6 +64,12 @@ final class FaultNetwork implements ClusterProcesses.PeerLinks, AutoCloseable {
         directed(other, one, conditions);
     }
 
+    /** Sets the conditions of the connections that one node opens to another, and not of those that the other opens. */
+    void opened(String from, String to, Conditions conditions) {
+        link(from, to).toTarget().set(conditions);
+        link(from, to).fromTarget().set(conditions);
+    }
+
     /** Ends all connections between two nodes by resets, and lets no new ones be made, or lets them again. */
     void refuse(String one, String other, boolean refuse) {
         for (FaultProxy proxy : List.of(link(one, other), link(other, one))) {
