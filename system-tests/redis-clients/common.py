@@ -1,4 +1,4 @@
-"""What the commands 'run' and 'pools' share. Each installer returns the command and the environment of a client."""
+"""What the tests with Redis clients share. Each installer returns the command and the environment of a client."""
 
 import os
 import pathlib
@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import time
+import urllib.request
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -27,11 +28,11 @@ def install(*command, **options):
         raise Missing(f"{command[0]}: {words[-1]}") from None
 
 
-def java_program(name, class_path):
-    """The command that runs a Java source file of this directory."""
+def java_program(name, class_path, directory=HERE):
+    """The command that runs a Java source file."""
     home = subprocess.run([ROOT / "varve", "--find-jdk"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     return [f"{home}/bin/java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED",
-            "--sun-misc-unsafe-memory-access=allow", "-cp", class_path, HERE / f"{name}.java"]
+            "--sun-misc-unsafe-memory-access=allow", "-cp", class_path, directory / f"{name}.java"]
 
 
 def java(directory, client):
@@ -67,3 +68,53 @@ def until(what, condition, process=None):
         if time.monotonic() > end or (process and process.poll() is not None):
             sys.exit(f"redis-clients: not in time: {what}")
         time.sleep(0.05)
+
+
+class Node:
+    """A single server or a node of a cluster, which can be started again."""
+
+    def __init__(self, index, first_port, directory, count=3, memory="256MiB"):
+        self.name, self.process = f"n{index + 1}", None
+        self.url, self.redis = f"http://127.0.0.1:{first_port + index}", first_port + 6 + index
+        self.log = directory / f"{self.name}.log"
+        peers = ",".join(f"n{i + 1}=127.0.0.1:{first_port + 3 + i}" for i in range(count))
+        self.command = [
+            VARVE, "server", f"--data={directory / self.name}", f"--memory={memory}", f"--node-id={self.name}",
+            f"--http=127.0.0.1:{first_port + index}", f"--resp=127.0.0.1:{self.redis}"]
+        if count > 1:
+            self.command += [f"--raft=127.0.0.1:{first_port + 3 + index}", f"--peers={peers}"]
+            self.command += ["--bootstrap"] if index == 0 else []
+
+    def start(self):
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def is_ready(self):
+        try:
+            with urllib.request.urlopen(f"{self.url}/readyz", timeout=5):
+                return True
+        except OSError:
+            time.sleep(0.2)
+            return False
+
+    def wait(self):
+        until(f"{self.name} is ready", self.is_ready, self.process)
+
+    def leads(self):
+        try:
+            with urllib.request.urlopen(f"{self.url}/livez", timeout=5) as answer:
+                return answer.headers.get("Varve-Leader", "").startswith(f"{self.name}=")
+        except OSError:
+            return False
+
+    def restart(self, how, pause=0):
+        self.process.send_signal(how)
+        self.process.wait(PATIENCE_SECONDS)
+        time.sleep(pause)
+        self.start()
+        self.wait()
+
+    def class_path(self):
+        """That of the running server. It has the Java client of the same build."""
+        words = pathlib.Path(f"/proc/{self.process.pid}/cmdline").read_text().split("\0")
+        return words[words.index("-cp") + 1]

@@ -1,0 +1,62 @@
+<?php
+
+// Laravel's queue: through phpredis, which is its default, and through Predis for Sentinel.
+
+use Illuminate\Contracts\Debug\ExceptionHandler;
+use Illuminate\Events\Dispatcher;
+use Illuminate\Queue\Capsule\Manager;
+use Illuminate\Queue\Worker;
+use Illuminate\Queue\WorkerOptions;
+use Illuminate\Redis\RedisManager;
+
+require 'Illuminate/autoload.php';
+require 'Predis/autoload.php';
+require __DIR__ . '/scenario.php';
+
+$capsule = new Manager();
+$container = $capsule->getContainer();
+$container->instance('redis', count(ports()) === 1
+    ? new RedisManager($container, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => ports()[0]]])
+    : new RedisManager($container, 'predis', ['default' => [
+        ...array_map(fn ($port) => "tcp://127.0.0.1:$port", ports()),
+        'options' => ['replication' => 'sentinel', 'service' => 'varve'],
+    ]]));
+$container->instance('number', new class {
+    public function fire($job, array $data): void
+    {
+        if ($data['number'] % 10 === 2 && $job->attempts() === 1) {
+            throw new RuntimeException('the first attempt fails');
+        }
+        say('done', $data['number']);
+        $job->delete();
+    }
+});
+$capsule->addConnection(['driver' => 'redis', 'connection' => 'default', 'queue' => 'default', 'retry_after' => 90]);
+
+if (works()) {
+    $errors = new class implements ExceptionHandler {
+        public function report(Throwable $e)
+        {
+            fwrite(STDERR, $e->getMessage() . "\n");
+        }
+
+        public function shouldReport(Throwable $e)
+        {
+            return true;
+        }
+
+        public function render($request, Throwable $e)
+        {
+        }
+
+        public function renderForConsole($output, Throwable $e)
+        {
+        }
+    };
+    $worker = new Worker($capsule->getQueueManager(), new Dispatcher($container), $errors, fn () => false);
+    exit($worker->daemon('default', 'default', new WorkerOptions(maxTries: 5)));
+}
+$queue = $capsule->getConnection();
+eachNumber(fn ($number) => $number % 10 === 1
+    ? $queue->later(1, 'number', ['number' => $number])
+    : $queue->push('number', ['number' => $number]));

@@ -1,0 +1,43 @@
+<?php
+
+// Symfony Messenger, which keeps messages in a stream with a consumer group.
+
+use Symfony\Component\Messenger\Bridge\Redis\Transport\RedisTransportFactory;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Handler\HandlersLocator;
+use Symfony\Component\Messenger\MessageBus;
+use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
+use Symfony\Component\Messenger\Transport\Serialization\PhpSerializer;
+use Symfony\Component\Messenger\Worker;
+
+require 'Symfony/Component/Messenger/autoload.php';
+require 'Symfony/Component/Messenger/Bridge/Redis/autoload.php';
+require __DIR__ . '/scenario.php';
+
+// This version takes one address of a sentinel. So each new connection tries the next one.
+$connect = function () {
+    $port = ports()[array_rand(ports())];
+    $options = ['delete_after_ack' => true] + (count(ports()) > 1 ? ['sentinel_master' => 'varve'] : []);
+    return (new RedisTransportFactory())->createTransport("redis://127.0.0.1:$port", $options, new PhpSerializer());
+};
+
+if (works()) {
+    $transport = $connect();
+    $handler = function (ArrayObject $job) use ($transport) {
+        if ($job['number'] % 10 === 2 && !isset($job['retried'])) {
+            $transport->send(new Envelope(new ArrayObject(['number' => $job['number'], 'retried' => true])));
+            throw new RuntimeException('the first attempt fails');
+        }
+        say('done', $job['number']);
+    };
+    $bus = new MessageBus([new HandleMessageMiddleware(new HandlersLocator([ArrayObject::class => [$handler]]))]);
+    (new Worker(['redis' => $transport], $bus))->run();
+    exit;
+}
+$transport = null;
+eachNumber(function ($number) use (&$transport, $connect) {
+    [$used, $transport] = [$transport ?? $connect(), null];
+    $used->send(new Envelope(new ArrayObject(['number' => $number]), $number % 10 === 1 ? [new DelayStamp(500)] : []));
+    $transport = $used;
+});

@@ -1,0 +1,32 @@
+"""Celery, with the server as broker and as store of results."""
+
+from celery import Celery
+
+from scenario import SENTINELS, URL, WORKS, each_number, expect, say
+
+address = ";".join(f"sentinel://{host}:{port}" for host, port in SENTINELS) if SENTINELS else URL
+app = Celery("jobs", broker=address, backend=address)
+if SENTINELS:
+    app.conf.broker_transport_options = app.conf.result_backend_transport_options = {"master_name": "varve"}
+
+
+@app.task(bind=True, name="double")
+def double(self, number):
+    if number % 10 == 2 and self.request.retries == 0:
+        raise self.retry(countdown=0.1)
+    say("done", number)
+    return 2 * number
+
+
+def send(number):
+    result = double.apply_async([number], countdown=0.2 if number % 10 == 1 else None, ignore_result=number > 10)
+    if number in (3, 4):
+        expect("the result", result.get(timeout=100), 2 * number)
+    if number == 5:
+        expect("the workers that answer", len(app.control.ping(timeout=60, limit=1)), 1)
+
+
+if WORKS:
+    app.worker_main(["worker"])
+else:
+    each_number(send)

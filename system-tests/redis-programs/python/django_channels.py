@@ -1,0 +1,50 @@
+"""Django Channels: a group gets messages through both of its layers for Redis."""
+
+import asyncio
+import threading
+import traceback
+
+from channels_redis.core import RedisChannelLayer
+from channels_redis.pubsub import RedisPubSubChannelLayer
+
+from scenario import SENTINELS, URL, each_number, say
+
+HOSTS = [{"sentinels": SENTINELS, "master_name": "varve"} if SENTINELS else URL]
+# The layer with channels does not connect again after it has lost its server.
+KINDS = [RedisChannelLayer] if SENTINELS else [RedisChannelLayer, RedisPubSubChannelLayer]
+
+loop = asyncio.new_event_loop()
+threading.Thread(target=loop.run_forever, daemon=True).start()
+senders = [kind(hosts=HOSTS) for kind in KINDS]
+consumers = []
+
+
+def run(coroutine):
+    return asyncio.run_coroutine_threadsafe(coroutine, loop).result()
+
+
+async def consume(layer, channel):
+    while True:
+        try:
+            say("done", (await layer.receive(channel))["number"])
+        except Exception:
+            traceback.print_exc()
+            await asyncio.sleep(0.1)
+
+
+async def join(kind):
+    layer = kind(hosts=HOSTS)
+    channel = await layer.new_channel()
+    await layer.group_add(kind.__name__, channel)
+    consumers.append(asyncio.create_task(consume(layer, channel)))
+    await asyncio.sleep(1)  # The layer does not wait for the reply to SUBSCRIBE.
+
+
+async def send(number):
+    index = number % len(KINDS)
+    await senders[index].group_send(KINDS[index].__name__, {"type": "chat.message", "number": number})
+
+
+for each in KINDS:
+    run(join(each))
+each_number(lambda number: run(send(number)))

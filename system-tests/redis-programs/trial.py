@@ -1,0 +1,132 @@
+"""One run of a program against one server.
+
+A program is started twice: with the argument "send", and, if it has a worker, with "work". The variable PORTS has the
+port of the server, or the ports of the sentinels. The sender prints "ready", and then reads one number a line. For
+each, it queues a job, sends a message or does a round of calls. Both processes print:
+
+    accepted N    the server has confirmed job N
+    refused N     the library has reported an error, so the outcome is unknown
+    done N        job N was carried out, or the results of round N are right
+    wrong TEXT    a result is wrong
+    end           the sender has made its last checks, after the end of its input
+
+A job whose number ends in 1 is delayed. One that ends in 2 fails at first, and is retried."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import threading
+import time
+
+from programs import Loses
+
+PATIENCE_SECONDS = 120
+UNANSWERED_MAX = 20
+WORDS = ("ready", "accepted", "refused", "done", "wrong", "end")
+
+
+class Trial:
+    def __init__(self, program, ports, log):
+        self.program, self.log, self.fails_over = program, log, len(ports) > 1
+        self.environment = {**os.environ, **program.environment, "PORTS": ",".join(map(str, ports))}
+        self.seen = {word: set() for word in WORDS}
+        self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
+        self.feeder = None
+        self.sender = self.start("send")
+        if program.has_worker:
+            threading.Thread(target=self.supervise, daemon=True).start()
+
+    def start(self, role):
+        with self.log.open("a") as log:
+            process = subprocess.Popen(
+                [*self.program.command, role], env=self.environment, cwd=self.log.parent, text=True, bufsize=1,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, start_new_session=True)
+        self.processes.append(process)
+        threading.Thread(target=self.read, args=(process,), daemon=True).start()
+        return process
+
+    def supervise(self):
+        """Some workers end when they lose their connection, and expect to be started again."""
+        while not self.stopped:
+            code = self.start("work").wait()
+            if not self.fails_over and not self.stopped:
+                self.seen["wrong"].add(f"the worker has ended with code {code}")
+                return
+            time.sleep(1)
+
+    def read(self, process):
+        for line in process.stdout:
+            word, _, rest = line.strip().partition(" ")
+            if word in WORDS:
+                self.seen[word].add(rest)
+                self.news = time.monotonic()
+
+    def wait(self, condition, seconds=PATIENCE_SECONDS):
+        """Waits as long as the program makes progress, and returns whether the condition holds."""
+        begun = time.monotonic()
+        while not condition():
+            ended = self.sender.poll() is not None and time.monotonic() - self.news > 1 and not self.seen["end"]
+            if self.seen["wrong"] or ended or time.monotonic() - max(begun, self.news) > seconds:
+                return False
+            time.sleep(0.02)
+        return True
+
+    def await_start(self):
+        if not self.wait(lambda: self.seen["ready"]):
+            self.seen["wrong"].add("it has not started")
+
+    def answered(self):
+        return len(self.seen["accepted"]) + len(self.seen["refused"])
+
+    def send(self, last, seconds):
+        """Starts to send the numbers up to the last one, spread over some seconds."""
+        self.feeder = threading.Thread(target=self.feed, args=(last, seconds / max(1, last - self.sent)), daemon=True)
+        self.feeder.start()
+
+    def feed(self, last, pause):
+        with contextlib.suppress(BrokenPipeError):
+            while self.sent < last:
+                if not self.wait(lambda: self.sent - self.answered() < UNANSWERED_MAX):
+                    self.seen["wrong"].add(f"no answer after job {self.answered()}")
+                    return
+                self.sent += 1
+                print(self.sent, file=self.sender.stdin)
+                time.sleep(pause)
+
+    def await_sent(self):
+        self.feeder.join()
+
+    def missing(self):
+        return self.seen["accepted"].copy() - self.seen["done"].copy()
+
+    def finish(self, kills):
+        """Returns the outcome in words."""
+        self.wait(lambda: self.answered() == self.sent)
+        loses = self.program.loses if kills else Loses.NOTHING
+        allowed = {Loses.NOTHING: 0, Loses.FETCHED_JOBS: kills * self.program.fetchers, Loses.MESSAGES: self.sent // 2}
+        if self.wait(lambda: len(self.missing()) <= allowed[loses]):
+            self.wait(lambda: not self.missing(), seconds=30 if loses is Loses.FETCHED_JOBS else 2)
+        with contextlib.suppress(BrokenPipeError):
+            self.sender.stdin.close()
+        self.wait(lambda: self.seen["end"])
+        missing, refused = self.missing(), len(self.seen["refused"])
+        if self.seen["wrong"]:
+            return self.failure(min(self.seen["wrong"]))
+        if len(missing) > allowed[loses]:
+            return self.failure(f"{len(missing)} of {self.sent} are not done, such as {min(missing)}")
+        if refused > (self.sent // 2 if kills else 0) or (loses is Loses.MESSAGES and str(self.sent) in missing):
+            return self.failure(f"{refused} of {self.sent} were refused, and {len(missing)} are lost")
+        if not self.seen["end"]:
+            return self.failure("it has not come to its end")
+        counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": refused, "lost": len(missing)}
+        return ", ".join(f"{count} {word}" for word, count in counts.items() if count)
+
+    def failure(self, text):
+        return "\n    ".join([f"FAILED: {text}", *self.log.read_text(errors="replace").splitlines()[-8:]]) + "\n"
+
+    def stop(self):
+        self.stopped = True
+        for process in self.processes:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
