@@ -23,8 +23,9 @@ x-command: &command
 x-node: &node
   <<: *container
   command: >-
-    server --data=/data --http=0.0.0.0:8080 --raft=0.0.0.0:7080 --peers=a=a:7080,b=b:7080,c=c:7080 --bootstrap
-    --memory=${MEMORY:-512MiB} --cluster-secret-file=/secrets/cluster-secret --insecure
+    server --data=/data --http=0.0.0.0:8080 --resp=0.0.0.0:6379 --raft=0.0.0.0:7080
+    --peers=a=a:7080,b=b:7080,c=c:7080 --bootstrap --memory=${MEMORY:-512MiB}
+    --cluster-secret-file=/secrets/cluster-secret --insecure
   depends_on:
     secret: {condition: service_completed_successfully}
   restart: unless-stopped
@@ -47,20 +48,20 @@ services:
 
   a:
     <<: *node
-    environment: {VARVE_NODE_ID: a, VARVE_ADVERTISE_HTTP: "a:8080"}
-    ports: ["127.0.0.1:8081:8080"]
+    environment: {VARVE_NODE_ID: a, VARVE_ADVERTISE_HTTP: "a:8080", VARVE_ADVERTISE_RESP: "a:6379"}
+    ports: ["127.0.0.1:8081:8080", "127.0.0.1:6381:6379"]
     volumes: ["data-a:/data", "secret:/secrets:ro"]
 
   b:
     <<: *node
-    environment: {VARVE_NODE_ID: b, VARVE_ADVERTISE_HTTP: "b:8080"}
-    ports: ["127.0.0.1:8082:8080"]
+    environment: {VARVE_NODE_ID: b, VARVE_ADVERTISE_HTTP: "b:8080", VARVE_ADVERTISE_RESP: "b:6379"}
+    ports: ["127.0.0.1:8082:8080", "127.0.0.1:6382:6379"]
     volumes: ["data-b:/data", "secret:/secrets:ro"]
 
   c:
     <<: *node
-    environment: {VARVE_NODE_ID: c, VARVE_ADVERTISE_HTTP: "c:8080"}
-    ports: ["127.0.0.1:8083:8080"]
+    environment: {VARVE_NODE_ID: c, VARVE_ADVERTISE_HTTP: "c:8080", VARVE_ADVERTISE_RESP: "c:6379"}
+    ports: ["127.0.0.1:8083:8080", "127.0.0.1:6383:6379"]
     volumes: ["data-c:/data", "secret:/secrets:ro"]
 
   backup:

@@ -84,7 +84,11 @@ def pods(bench: Bench) -> None:
         require_secret(release)
         with release.connect("varve-1", release.service_port(6379), "varve.default.svc") as redis:
             redis.sendall(f"AUTH {secret}\r\nPING\r\n".encode())
-            assert redis.makefile("rb").read(12) == b"+OK\r\n+PONG\r\n"
+            replies = redis.makefile("rb")
+            assert replies.read(12) == b"+OK\r\n+PONG\r\n"
+            redis.sendall(b"SENTINEL GET-MASTER-ADDR-BY-NAME varve\r\n")
+            _, _, host, _, port = (replies.readline().decode().strip() for _ in range(5))
+            assert host in map(release.host, release.nodes) and port == "6379", (host, port)
         output = release.execute("varve-0", "varve", "user", "add", "backup", "--read", "", "--monitor", "--data",
                                  "/data")
         secrets[BACKUP] = {"secret": re.findall(r"(?m)^vrv_\S+$", output)[0]}

@@ -96,6 +96,7 @@ spec:
             {{- end }}
             {{- if .Values.resp.enabled }}
             - --resp=0.0.0.0:6379
+            - --advertise-resp=$(POD).{{ include "varve.nodesHost" . }}:6379
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}

@@ -29,3 +29,6 @@ spec:
   ports:
     - {name: http, port: 8080, targetPort: http}
     - {name: raft, port: 7080, targetPort: raft}
+    {{- if .Values.resp.enabled }}
+    - {name: resp, port: 6379, targetPort: resp}
+    {{- end }}

@@ -90,6 +90,11 @@ public final class EventLoopContext {
         return network.now();
     }
 
+    /** The open connections of this loop. */
+    public List<Connection> connections() {
+        return List.copyOf(connections);
+    }
+
     void opened(Connection connection) {
         connections.add(connection);
     }

@@ -76,6 +76,11 @@ final class CommandQueue {
         return share.heldBytes() > 0;
     }
 
+    /** The number of queued commands. */
+    int size() {
+        return queued.size();
+    }
+
     void begin() {
         open = true;
     }

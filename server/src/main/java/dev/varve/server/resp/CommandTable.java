@@ -37,14 +37,22 @@ final class CommandTable {
         add("reset 1 0 0 0 fast,connection noscript,loading,stale,fast,no_auth,allow_busy", ConnectionCommands::reset);
         plan("readonly 1 0 0 0 fast,connection loading,stale,fast", ConnectionCommands::readonly);
         plan("readwrite 1 0 0 0 fast,connection loading,stale,fast", ConnectionCommands::readwrite);
-        plan(
-                "client -2 0 0 0 slow - id:2,getname:2,setname:3,setinfo:4,info:2,list:-2,reply:3,no-evict:3,no-touch:3",
-                ConnectionCommands::client);
+        add(RespCommand.of(
+                "client -2 0 0 0 slow - id:2,getname:2,setname:3,setinfo:4,info:2,list:-2,reply:3,no-evict:3,"
+                        + "no-touch:3,kill:-3,unblock:-3",
+                ConnectionCommands::client,
+                ConnectionCommands::thisClient));
         // Server
         plan(
                 "command -1 0 0 0 slow,connection loading,stale count:2,docs:-2,info:-2,getkeys:-3",
                 ServerCommands::command);
-        plan("config -2 0 0 0 slow - get:-3,set:-4", ServerCommands::config);
+        plan("config -2 0 0 0 slow - get:-3,set:-4,resetstat:2", Configuration::config);
+        plan(
+                "sentinel -2 0 0 0 slow - get-master-addr-by-name:3,master:3,masters:2,sentinels:3,replicas:3,slaves:3,"
+                        + "myid:2,help:2",
+                (connection, arguments) ->
+                        Plan.reply(connection.server().sentinel().answer(arguments)));
+
         add(RespCommand.of(
                 "info -1 0 0 0 slow,dangerous loading,stale", ServerCommands::info, ServerCommands::infoInTransaction));
         fixed("time 1 0 0 0 fast loading,stale,fast", GeneralCommands::time);

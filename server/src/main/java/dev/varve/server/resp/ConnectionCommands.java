@@ -6,8 +6,6 @@ import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.ServiceException;
-import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.util.List;
 import java.util.Locale;
 
@@ -133,7 +131,16 @@ final class ConnectionCommands {
     }
 
     /** {@code CLIENT subcommand ...}. */
-    static Plan client(RespConnection connection, Arguments arguments) {
+    static void client(RespConnection connection, Request request, Arguments arguments) {
+        if (Clients.concernsOthers(arguments)) {
+            Clients.ask(connection, request, arguments);
+        } else {
+            connection.plans().run(request, thisClient(connection, arguments));
+        }
+    }
+
+    /** A transaction cannot wait for other nodes, so its {@code CLIENT} concerns only its own connection. */
+    static Plan thisClient(RespConnection connection, Arguments arguments) {
         Session session = connection.session();
         String subcommand = arguments.text(1).toUpperCase(Locale.ROOT);
         return switch (subcommand) {
@@ -151,14 +158,11 @@ final class ConnectionCommands {
                 yield Plan.reply(ReplyWriter::ok);
             }
             case "INFO", "LIST" -> {
-                boolean isOfAll = arguments.size() == 2
-                        || (arguments.size() == 4 && arguments.is(2, "TYPE") && arguments.is(3, "NORMAL"));
-                if (!isOfAll) {
-                    throw CommandException.syntax();
-                }
-                String line = line(connection) + "\n";
+                String line = Clients.line(connection);
                 yield Plan.reply(out -> out.verbatim(line));
             }
+            case "KILL", "UNBLOCK" ->
+                throw new CommandException("ERR CLIENT " + subcommand + " cannot be part of a transaction");
             case "REPLY" -> reply(session, arguments);
             default -> { // NO-EVICT and NO-TOUCH.
                 if (!arguments.is(2, "ON") && !arguments.is(2, "OFF")) {
@@ -186,21 +190,5 @@ final class ConnectionCommands {
             throw CommandException.syntax();
         }
         return new Plan(List.of(), (results, times, out) -> {});
-    }
-
-    /** Describes the connection as {@code CLIENT LIST} does. Each connection sees only itself. */
-    private static String line(RespConnection connection) {
-        Session session = connection.session();
-        return "id=" + session.id() + " addr=" + address(connection.channel().remoteAddress()) + " laddr="
-                + address(connection.channel().localAddress()) + " name=" + session.name() + " db="
-                + session.database().number() + " resp="
-                + (session.version3() ? 3 : 2) + " lib-name=" + session.libraryName() + " lib-ver="
-                + session.libraryVersion();
-    }
-
-    private static String address(SocketAddress address) {
-        return address instanceof InetSocketAddress internet && internet.getAddress() != null
-                ? internet.getAddress().getHostAddress() + ":" + internet.getPort()
-                : "";
     }
 }

@@ -74,7 +74,7 @@ final class RespConnection extends Connection {
         this.queue = new CommandQueue(this);
         this.login = new Login(server, new RemoteClient(loop, channel));
         this.session = new Session(
-                server.nextConnectionId(), Database.of(0, server.options().databases()));
+                server.nextConnectionId(), Database.of(0, server.options().databases()), loop.now());
         this.plans = new PlanRunner(this);
         this.checkedNanos = loop.now();
     }
@@ -189,6 +189,7 @@ final class RespConnection extends Connection {
                 command == null ? null : command.onlyKey(arguments),
                 session.replies() != Session.Replies.ALL && !ConnectionCommands.wantsReplies(arguments));
         reader.handles(request);
+        session.begins(request);
         if (session.replies() == Session.Replies.SKIP_NEXT) {
             session.setReplies(Session.Replies.ALL);
         }

@@ -14,6 +14,7 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
+import java.util.Objects;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,7 @@ public final class RespListener {
 
     private final RespServer server;
     private final Port port;
+    private final String advertised;
 
     /** Binds the port. Commands get {@code LOADING} until {@link #serve} is called. */
     public RespListener(
@@ -34,9 +36,11 @@ public final class RespListener {
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
-        server = new RespServer(loops, security, limits, options.respOptions(), scripts, version, wallClock, random);
+        server = new RespServer(loops, security, limits, options, scripts, version, wallClock, random);
         port = loops.open(address, security, this::connect);
         server.setPort(port.address().getPort());
+        advertised = Objects.requireNonNullElse(
+                options.respOptions().advertised(), options.hostFor(address) + ":" + server.port());
         port.accept();
     }
 
@@ -57,6 +61,7 @@ public final class RespListener {
 
     /** Starts to serve a store. */
     public void serve(Services services, AccessControl access) {
+        server.join(services, advertised);
         server.serve(services, access);
     }
 

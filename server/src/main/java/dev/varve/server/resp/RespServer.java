@@ -6,16 +6,19 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
+import dev.varve.server.ServerOptions;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
+import dev.varve.server.net.Services;
 import dev.varve.service.SizeLimits;
+import dev.varve.service.admin.Questions.Topic;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
-import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
@@ -27,11 +30,19 @@ final class RespServer extends PortContext {
     /** The memory of a command besides its keys and values, for a transaction of many small writes. */
     private static final long ARGUMENTS_BYTES = 1 << 20;
 
-    private static final String KEYSPACE_EVENTS = "notify-keyspace-events";
+    /** Separates the ids of connections to different nodes. */
+    private static final long IDS_OF_NODE = 1_000_000_000L;
+
+    private static final byte[] SWITCH_MASTER = "+switch-master".getBytes(StandardCharsets.US_ASCII);
+
+    /** What {@code INFO} counts. The requests include those of HTTP clients. */
+    record Counts(long connections, long requests, long expiredKeys) {}
 
     private final EventLoops loops;
     private final RespOptions options;
     private final Scripts scripts;
+    private final Configuration configuration;
+    private final long firstId;
     private final String version;
     private final long startSeconds;
     private final InstantSource wallClock;
@@ -39,20 +50,26 @@ final class RespServer extends PortContext {
     private final RandomGenerator random;
 
     private volatile int port;
+    private volatile Counts atReset = new Counts(0, 0, 0);
+
+    /** Null until the store is open. */
+    private volatile @Nullable Sentinel sentinel;
 
     /** @param version the version of this program */
     RespServer(
             EventLoops loops,
             PortSecurity security,
             SizeLimits limits,
-            RespOptions options,
+            ServerOptions all,
             Scripts scripts,
             String version,
             InstantSource wallClock,
             RandomGenerator random) {
         super(limits, security);
         this.loops = loops;
-        this.options = options;
+        this.options = all.respOptions();
+        this.configuration = new Configuration(options, scripts);
+        this.firstId = all.cluster() == null ? 0 : IDS_OF_NODE * random.nextLong(1, 1_000_000);
         this.scripts = scripts;
         this.version = version;
         this.wallClock = wallClock;
@@ -138,17 +155,28 @@ final class RespServer extends PortContext {
     }
 
     long nextConnectionId() {
-        return connections.incrementAndGet();
+        return firstId + connections.incrementAndGet();
     }
 
-    /** The number of connections of Redis clients since the start. */
-    long connectionsReceived() {
-        return connections.get();
+    /** Returns the counts since the start, or since they were reset. */
+    Counts counts() {
+        Counts now = totals();
+        Counts before = atReset;
+        return new Counts(
+                now.connections - before.connections,
+                now.requests - before.requests,
+                Math.max(0, now.expiredKeys - before.expiredKeys));
     }
 
-    /** The number of requests that were answered since the start, those of HTTP clients included. */
-    long requestsAnswered() {
-        return loops.metrics().stream().mapToLong(LoopMetrics::answered).sum();
+    void resetCounts() {
+        atReset = totals();
+    }
+
+    private Counts totals() {
+        return new Counts(
+                connections.get(),
+                loops.metrics().stream().mapToLong(LoopMetrics::answered).sum(),
+                keys().expiredKeys());
     }
 
     String version() {
@@ -157,14 +185,6 @@ final class RespServer extends PortContext {
 
     long uptimeSeconds() {
         return wallClock.instant().getEpochSecond() - startSeconds;
-    }
-
-    /** The number of other members that this node reaches. */
-    long reachedMembers() {
-        ClusterStatus status = admin().status();
-        return status.members().stream()
-                .filter(member -> member.reachable() && !member.name().equals(status.node()))
-                .count();
     }
 
     /** So many other members have each write that was answered, because they make a majority with one more. */
@@ -180,18 +200,25 @@ final class RespServer extends PortContext {
         return TimeUnit.MICROSECONDS.toSeconds(admin().checkpointMicros());
     }
 
-    /** What {@code CONFIG GET} shows. Clients ask for some of these values before they do anything else. */
-    Map<String, String> configuration() {
-        return Map.of(
-                "save",
-                "",
-                "appendonly",
-                "yes",
-                "databases",
-                Integer.toString(options.databases()),
-                "maxmemory",
-                "0",
-                KEYSPACE_EVENTS,
-                ChannelCommands.KEYSPACE_EVENTS);
+    Configuration configuration() {
+        return configuration;
+    }
+
+    /** The store must be open. */
+    Sentinel sentinel() {
+        return Objects.requireNonNull(sentinel, "there is no store yet");
+    }
+
+    /** Starts to follow the leader, and to answer the other nodes' questions about this port and its clients. */
+    void join(Services services, String address) {
+        Sentinel following = new Sentinel(
+                options.sentinelName(),
+                address,
+                services.admin(),
+                message ->
+                        services.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
+        sentinel = following;
+        loops.repeat(following::look, Sentinel.LOOK_MILLIS);
+        services.admin().questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
     }
 }

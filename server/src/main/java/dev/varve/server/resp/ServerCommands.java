@@ -5,18 +5,15 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.GeneralCommands;
-import dev.varve.redis.Glob;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -81,7 +78,8 @@ final class ServerCommands {
         sections.put("Memory", lines("maxmemory:0", "maxmemory_policy:noeviction"));
         sections.put("Persistence", lines("loading:0", "aof_enabled:1"));
         sections.put("Stats", "");
-        sections.put("Replication", lines("role:master"));
+        // Redisson waits for as many replicas as it finds here.
+        sections.put("Replication", lines("role:master", "connected_slaves:" + server.majorityOthers()));
         sections.put("Cluster", lines("cluster_enabled:0"));
         if (caller.has(Permission.MONITOR)) {
             figures(connection).forEach((name, lines) -> sections.merge(name, lines, String::concat));
@@ -92,6 +90,7 @@ final class ServerCommands {
     /** Returns the lines that need the right to monitor, by their sections. */
     private static Map<String, String> figures(RespConnection connection) {
         RespServer server = connection.server();
+        RespServer.Counts counts = server.counts();
         Runtime memory = Runtime.getRuntime();
         return Map.of(
                 "Server",
@@ -109,50 +108,13 @@ final class ServerCommands {
                 "Memory", lines("used_memory:" + (memory.totalMemory() - memory.freeMemory())),
                 "Stats",
                         lines(
-                                "total_connections_received:" + server.connectionsReceived(),
-                                "total_commands_processed:" + server.requestsAnswered(),
-                                "expired_keys:" + server.keys().expiredKeys()),
-                "Replication", lines("connected_slaves:" + server.reachedMembers()));
+                                "total_connections_received:" + counts.connections(),
+                                "total_commands_processed:" + counts.requests(),
+                                "expired_keys:" + counts.expiredKeys()));
     }
 
     private static String lines(String... lines) {
         return String.join("\r\n", lines) + "\r\n";
-    }
-
-    // ---- CONFIG ----
-
-    static Plan config(RespConnection connection, Arguments arguments) {
-        RespServer server = connection.server();
-        if (arguments.is(1, "GET")) {
-            Map<String, String> found = new TreeMap<>();
-            for (int i = 2; i < arguments.size(); i++) {
-                Glob pattern =
-                        new Glob(arguments.text(i).toLowerCase(Locale.ROOT).getBytes(StandardCharsets.ISO_8859_1));
-                server.configuration().forEach((name, value) -> {
-                    if (pattern.matches(name.getBytes(StandardCharsets.ISO_8859_1))) {
-                        found.put(name, value);
-                    }
-                });
-            }
-            return Plan.reply(out -> {
-                out.map(found.size());
-                found.forEach((name, value) -> {
-                    out.bulk(name);
-                    out.bulk(value);
-                });
-            });
-        }
-        connection.login().caller().require(Permission.ADMIN);
-        for (int i = 2; i < arguments.size(); i += 2) {
-            if (i + 1 == arguments.size()) {
-                throw CommandException.arity("config|set");
-            } else if (!arguments.is(i, "NOTIFY-KEYSPACE-EVENTS")) {
-                throw new CommandException("ERR CONFIG SET cannot change '" + arguments.shown(i)
-                        + "'. Set the options of Varve when you start the server");
-            }
-            ChannelCommands.checkKeyspaceEvents(arguments.kept(i + 1));
-        }
-        return Plan.reply(ReplyWriter::ok);
     }
 
     // ---- COMMAND ----

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Database;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 
 /** What the commands of one connection have set. Used only on the connection's event loop. */
 final class Session {
@@ -16,6 +17,9 @@ final class Session {
     }
 
     private final long id;
+    private final long openedNanos;
+    private long usedNanos;
+    private String lastCommand = "NULL";
     private boolean version3;
     private boolean readsOwnCopy;
     private String name = "";
@@ -25,13 +29,33 @@ final class Session {
 
     private Database database;
 
-    Session(long id, Database database) {
+    Session(long id, Database database, long nowNanos) {
+        this.openedNanos = nowNanos;
+        this.usedNanos = nowNanos;
         this.database = database;
         this.id = id;
     }
 
     long id() {
         return id;
+    }
+
+    /** Notes the start of a command, for {@code CLIENT LIST}. */
+    void begins(Request request) {
+        usedNanos = request.startNanos();
+        lastCommand = request.command();
+    }
+
+    long ageSeconds(long nowNanos) {
+        return TimeUnit.NANOSECONDS.toSeconds(nowNanos - openedNanos);
+    }
+
+    long idleSeconds(long nowNanos) {
+        return TimeUnit.NANOSECONDS.toSeconds(nowNanos - usedNanos);
+    }
+
+    String lastCommand() {
+        return lastCommand;
     }
 
     Database database() {

@@ -70,7 +70,7 @@ class RepliesTest {
             HELLO 4 = -NOPROTO unsupported protocol version | HELLO x = -ERR Protocol version is not an integer...
             READONLY = +OK | GET none = $-1 | READWRITE = +OK
             SELECT 0 = +OK | SELECT 16 = -ERR DB index is out of range
-            CONFIG GET save = *2 $4 save $0 | CONFIG GET append* = *2 $10 appendonly $3 yes
+            CONFIG GET save = *2 $4 save $0 | CONFIG GET appendo* = *2 $10 appendonly $3 yes
             ROLE = *3 $6 master... | TYPE none = +none | OBJECT ENCODING none = $-1
             EVALSHA 0123456789012345678901234567890123456789 1 k v = -NOSCRIPT No matching script. Please use EVAL.
             """;

@@ -29,6 +29,8 @@ final class Requests {
             LOGIN client setinfo lib-name $text
             LOGIN client info
             LOGIN client list
+            LOGIN client kill addr $text
+            LOGIN client unblock 0
             LOGIN client reply on
             LOGIN client no-evict on
             LOGIN client no-touch on
@@ -47,6 +49,15 @@ final class Requests {
             MONITOR lastsave
             LOGIN acl whoami
             LOGIN module list
+            ADMIN config resetstat
+            LOGIN sentinel get-master-addr-by-name $text
+            LOGIN sentinel master varve
+            LOGIN sentinel masters
+            LOGIN sentinel sentinels varve
+            LOGIN sentinel replicas varve
+            LOGIN sentinel slaves varve
+            LOGIN sentinel myid
+            LOGIN sentinel help
             LOGIN multi
             LOGIN exec
             LOGIN discard

@@ -1,0 +1,135 @@
+package dev.varve.server.resp;
+
+import dev.varve.commands.operations.Numbers;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.Glob;
+import dev.varve.redis.Plan;
+import dev.varve.redis.ReplyWriter;
+import dev.varve.redis.script.Scripts;
+import dev.varve.server.RespOptions;
+import dev.varve.service.Permission;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/** The settings of Redis that clients read and change by {@code CONFIG}. They hold for one node. Thread-safe. */
+final class Configuration {
+
+    /** Redis's defaults for its encodings. Varve has other encodings, so it only remembers these numbers. */
+    private static final String THRESHOLDS = """
+            hash-max-listpack-entries 128 hash-max-listpack-value 64 hash-max-ziplist-entries 128
+            hash-max-ziplist-value 64 hll-sparse-max-bytes 3000 list-compress-depth 0 list-max-listpack-size -2
+            list-max-ziplist-size -2 set-max-intset-entries 512 set-max-listpack-entries 128 set-max-listpack-value 64
+            stream-node-max-bytes 4096 stream-node-max-entries 100 zset-max-listpack-entries 128
+            zset-max-listpack-value 64 zset-max-ziplist-entries 128 zset-max-ziplist-value 64""";
+
+    /** A setting. Its second function checks a new value, and returns what sets it. */
+    private record Setting(Supplier<String> value, Function<String, Runnable> change) {}
+
+    private final Map<String, Setting> settings = new TreeMap<>();
+
+    Configuration(RespOptions options, Scripts scripts) {
+        fixed("save", "");
+        fixed("appendonly", "yes");
+        fixed("appendfsync", "always");
+        fixed("databases", Integer.toString(options.databases()));
+        fixed("maxmemory", "0");
+        fixed("maxmemory-policy", "noeviction");
+        fixed("timeout", "0");
+        settings.put("notify-keyspace-events", new Setting(() -> ChannelCommands.KEYSPACE_EVENTS, letters -> {
+            ChannelCommands.checkKeyspaceEvents(letters);
+            return () -> {};
+        }));
+        number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
+        number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
+        String[] words = THRESHOLDS.split("\\s", -1);
+        for (int i = 0; i < words.length; i += 2) {
+            AtomicLong value = new AtomicLong(Long.parseLong(words[i + 1]));
+            number(words[i], value::get, value::set);
+        }
+    }
+
+    private void fixed(String name, String value) {
+        settings.put(name, new Setting(() -> value, wanted -> {
+            if (!wanted.equalsIgnoreCase(value)) {
+                throw unchangeable(name);
+            }
+            return () -> {};
+        }));
+    }
+
+    private void number(String name, LongSupplier value, LongConsumer change) {
+        settings.put(name, new Setting(() -> Long.toString(value.getAsLong()), text -> {
+            Long number = Numbers.parse(text.getBytes(StandardCharsets.ISO_8859_1));
+            if (number == null) {
+                throw new CommandException("ERR CONFIG SET failed (possibly related to argument '" + name
+                        + "') - argument couldn't be parsed into an integer");
+            }
+            return () -> change.accept(number);
+        }));
+    }
+
+    private static CommandException unchangeable(String name) {
+        return new CommandException(
+                "ERR CONFIG SET cannot change '" + name + "'. Set the options of Varve when you start the server");
+    }
+
+    /** {@code CONFIG GET}, {@code SET} or {@code RESETSTAT}. */
+    static Plan config(RespConnection connection, Arguments arguments) {
+        RespServer server = connection.server();
+        if (arguments.is(1, "GET")) {
+            return server.configuration().get(arguments);
+        }
+        connection.login().caller().require(Permission.ADMIN);
+        if (arguments.is(1, "SET")) {
+            server.configuration().set(arguments);
+        } else {
+            server.resetCounts();
+        }
+        return Plan.reply(ReplyWriter::ok);
+    }
+
+    private Plan get(Arguments arguments) {
+        Map<String, String> found = new TreeMap<>();
+        for (int i = 2; i < arguments.size(); i++) {
+            Glob pattern = new Glob(arguments.text(i).toLowerCase(Locale.ROOT).getBytes(StandardCharsets.ISO_8859_1));
+            settings.forEach((name, setting) -> {
+                if (pattern.matches(name.getBytes(StandardCharsets.ISO_8859_1))) {
+                    found.put(name, setting.value.get());
+                }
+            });
+        }
+        return Plan.reply(out -> {
+            out.map(found.size());
+            found.forEach((name, value) -> {
+                out.bulk(name);
+                out.bulk(value);
+            });
+        });
+    }
+
+    /** Changes all settings that a command names, or none. */
+    private void set(Arguments arguments) {
+        if (arguments.size() % 2 != 0) {
+            throw CommandException.arity("config|set");
+        }
+        List<Runnable> changes = new ArrayList<>();
+        for (int i = 2; i < arguments.size(); i += 2) {
+            Setting setting = settings.get(arguments.shown(i).toLowerCase(Locale.ROOT));
+            if (setting == null) {
+                throw unchangeable(arguments.shown(i));
+            }
+            changes.add(setting.change.apply(arguments.kept(i + 1)));
+        }
+        changes.forEach(Runnable::run);
+    }
+}

@@ -1,0 +1,196 @@
+package dev.varve.server.resp;
+
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
+import dev.varve.redis.ReplyWriter;
+import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.Questions.Topic;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Answers as a Redis Sentinel would: the master is the leader, the other sentinels are the other members, and there are
+ * no replicas. An answer that is out of date does no harm, because every node takes writes. Thread-safe.
+ */
+final class Sentinel {
+
+    static final long LOOK_MILLIS = 100;
+
+    /** Addresses change only when a node restarts, so they are asked for at every tenth look. */
+    private static final int ASKING_LOOKS = 10;
+
+    /** During an election a node names itself. After so many looks without a leader, it sends clients elsewhere. */
+    private static final int ELECTION_LOOKS = 50;
+
+    private static final List<String> HELP = List.of(
+            "SENTINEL <subcommand> [<arg> ...]. Subcommands are:",
+            "GET-MASTER-ADDR-BY-NAME <name>: the address of the leader.",
+            "MASTERS, MASTER <name>: the state of the leader.",
+            "SENTINELS <name>: the other members.",
+            "REPLICAS <name>, SLAVES <name>: always none.",
+            "MYID: the id of this node.");
+
+    private record Address(String host, String port) {
+
+        static Address of(String text) {
+            int colon = text.lastIndexOf(':');
+            return new Address(text.substring(0, colon).replaceAll("[\\[\\]]", ""), text.substring(colon + 1));
+        }
+    }
+
+    private final String name;
+    private final Address own;
+    private final ClusterAdmin admin;
+    private final Consumer<String> switched;
+
+    /** The addresses of the other nodes, by their names. */
+    private final Map<String, Address> addresses = new ConcurrentHashMap<>();
+
+    private volatile Address master;
+    private volatile int looksWithoutLeader;
+    private int looks;
+
+    /**
+     * Starts to tell the other nodes the address of this one.
+     *
+     * @param switched receives the message of {@code +switch-master}
+     */
+    Sentinel(String name, String address, ClusterAdmin admin, Consumer<String> switched) {
+        this.name = name;
+        this.own = Address.of(address);
+        this.admin = admin;
+        this.switched = switched;
+        this.master = own;
+        byte[] answer = address.getBytes(StandardCharsets.UTF_8);
+        admin.questions().answer(Topic.ADDRESS, question -> CompletableFuture.completedFuture(answer));
+    }
+
+    /** Follows the leader. Called by one thread, every {@value #LOOK_MILLIS} ms. */
+    void look() {
+        if (looks++ % ASKING_LOOKS == 0) {
+            var _ = admin.questions()
+                    .askOthers(Topic.ADDRESS, new byte[0])
+                    .thenAccept(answers -> answers.forEach((node, address) ->
+                            addresses.put(node, Address.of(new String(address, StandardCharsets.UTF_8)))));
+        }
+        String leader = admin.leader();
+        looksWithoutLeader = leader == null ? Math.min(looksWithoutLeader + 1, ELECTION_LOOKS) : 0;
+        Address former = master;
+        master = leader == null ? own : addresses.getOrDefault(leader.substring(0, leader.indexOf('=')), own);
+        if (!master.equals(former)) {
+            switched.accept(String.join(" ", name, former.host, former.port, master.host, master.port));
+        }
+    }
+
+    /** {@code SENTINEL subcommand [name]}. */
+    Consumer<ReplyWriter> answer(Arguments arguments) {
+        String subcommand = arguments.text(1).toUpperCase(Locale.ROOT);
+        boolean known = arguments.size() > 2 && arguments.text(2).equals(name);
+        if (subcommand.equals("GET-MASTER-ADDR-BY-NAME")) {
+            Address now = master;
+            return known && !isCutOff() ? out -> texts(out, List.of(now.host, now.port)) : ReplyWriter::nilArray;
+        }
+        if (arguments.size() > 2 && !known) {
+            throw new CommandException("ERR No such master with that name");
+        }
+        ClusterStatus status = admin.status();
+        return switch (subcommand) {
+            case "MASTER" -> fields(master(status));
+            case "MASTERS" -> list(List.of(master(status)));
+            case "SENTINELS" -> list(sentinels(status));
+            case "MYID" -> out -> out.bulk(id(status.node()));
+            case "HELP" -> out -> texts(out, HELP);
+            default -> list(List.of());
+        };
+    }
+
+    private boolean isCutOff() {
+        return looksWithoutLeader == ELECTION_LOOKS;
+    }
+
+    private Map<String, String> master(ClusterStatus status) {
+        long voters =
+                status.members().stream().filter(ClusterStatus.Member::voter).count();
+        String leader = Objects.requireNonNullElse(status.leader(), status.node());
+        Map<String, String> fields = instance(name, master, leader, isCutOff() ? "s_down,o_down,master" : "master");
+        fields.put("role-reported", "master");
+        fields.put("config-epoch", Long.toString(status.term()));
+        fields.put("num-slaves", "0");
+        fields.put("num-other-sentinels", Integer.toString(sentinels(status).size()));
+        fields.put("quorum", Long.toString(voters / 2 + 1));
+        // Clients read these numbers, which mean nothing here.
+        Stream.of("info-refresh", "role-reported-time", "failover-timeout", "parallel-syncs")
+                .forEach(field -> fields.put(field, "0"));
+        return fields;
+    }
+
+    private List<Map<String, String>> sentinels(ClusterStatus status) {
+        List<Map<String, String>> sentinels = new ArrayList<>();
+        for (ClusterStatus.Member member : status.members()) {
+            Address address = addresses.get(member.name());
+            if (address != null && (member.voter() || member.learner())) {
+                String flags = member.reachable() ? "sentinel" : "s_down,sentinel,disconnected";
+                sentinels.add(instance(id(member.name()), address, member.name(), flags));
+            }
+        }
+        return sentinels;
+    }
+
+    private static Map<String, String> instance(String name, Address address, String node, String flags) {
+        Map<String, String> fields = new LinkedHashMap<>();
+        fields.put("name", name);
+        fields.put("ip", address.host);
+        fields.put("port", address.port);
+        fields.put("runid", id(node));
+        fields.put("flags", flags);
+        Stream.of(
+                        "link-pending-commands",
+                        "link-refcount",
+                        "last-ping-sent",
+                        "last-ok-ping-reply",
+                        "last-ping-reply",
+                        "down-after-milliseconds")
+                .forEach(field -> fields.put(field, "0"));
+        return fields;
+    }
+
+    /** Returns 40 hexadecimal digits that stand for a node, as clients expect them. */
+    private static String id(String node) {
+        String digits =
+                UUID.nameUUIDFromBytes(node.getBytes(StandardCharsets.UTF_8)).toString();
+        return digits.replace("-", "00");
+    }
+
+    private static Consumer<ReplyWriter> list(List<Map<String, String>> instances) {
+        return out -> {
+            out.array(instances.size());
+            instances.forEach(instance -> fields(instance).accept(out));
+        };
+    }
+
+    private static Consumer<ReplyWriter> fields(Map<String, String> fields) {
+        return out -> {
+            out.map(fields.size());
+            fields.forEach((field, value) -> {
+                out.bulk(field);
+                out.bulk(value);
+            });
+        };
+    }
+
+    private static void texts(ReplyWriter out, List<String> texts) {
+        out.array(texts.size());
+        texts.forEach(out::bulk);
+    }
+}
