@@ -30,11 +30,14 @@ record Scored(byte[] name, double score) {
     /** Writes members as one array. With scores, RESP3 has an array for each member. */
     static void write(ReplyWriter out, List<Scored> members, boolean withScores) {
         Pairs.begin(out, members.size(), withScores);
-        for (Scored member : members) {
-            Pairs.name(out, member.name, withScores);
-            if (withScores) {
-                out.decimal(member.score);
-            }
+        members.forEach(member -> member.write(out, withScores));
+    }
+
+    /** Writes this member as a part of such an array. */
+    void write(ReplyWriter out, boolean withScore) {
+        Pairs.name(out, name, withScore);
+        if (withScore) {
+            out.decimal(score);
         }
     }
 }

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +71,9 @@ final class SetAlgebra {
         }
     }
 
+    /** A difference looks into a source at most so many times for each member of that source. */
+    private static final int PROBES_PER_MEMBER_MAX = 16;
+
     private final KeyView view;
     private final List<Source> sources;
     private final Aggregate aggregate;
@@ -100,7 +104,7 @@ final class SetAlgebra {
     }
 
     private void union(List<Scored> result) {
-        Map<String, Double> scores = new LinkedHashMap<>();
+        SequencedMap<String, Double> scores = new LinkedHashMap<>();
         for (Source source : bySize()) {
             source.forEach(member -> {
                 int before = scores.size();
@@ -111,8 +115,10 @@ final class SetAlgebra {
                 return true;
             });
         }
-        scores.forEach((name, score) ->
-                result.add(new Scored(Costs.keep(view, name.getBytes(StandardCharsets.ISO_8859_1)), score)));
+        while (!scores.isEmpty()) { // Each name moves to the result, so that its memory counts once.
+            Map.Entry<String, Double> member = scores.pollFirstEntry();
+            result.add(new Scored(member.getKey().getBytes(StandardCharsets.ISO_8859_1), member.getValue()));
+        }
     }
 
     private void intersect(Predicate<Scored> result) {
@@ -137,7 +143,7 @@ final class SetAlgebra {
         Set<String> excluded = new HashSet<>();
         List<Source> probed = new ArrayList<>();
         for (Source other : sources.subList(1, sources.size())) {
-            if (other.size() > first.size() / sources.size()) {
+            if (other.size() > first.size() / Math.min(sources.size(), PROBES_PER_MEMBER_MAX)) {
                 probed.add(other);
             } else {
                 other.forEach(member -> {

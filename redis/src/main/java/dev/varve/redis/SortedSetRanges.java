@@ -85,7 +85,21 @@ final class SortedSetRanges {
 
     private static void read(Call call, ReplyWriter out, @Nullable By by, @Nullable End from) {
         Query query = Query.parse(call, 1, by, from);
-        Scored.write(out, select(call, 1, query), query.withScores());
+        if (query.by() != By.RANK) {
+            Scored.write(out, select(call, 1, query), query.withScores());
+            return;
+        }
+        // The head tells the length of this reply, so the members need not be collected first.
+        Indexes ranks = Indexes.parse(call, 2);
+        SortedSet set = SortedSetCommands.set(call, 1);
+        long count = set == null ? 0 : ranks.count(set.size());
+        Pairs.begin(out, count, query.withScores());
+        if (set != null) {
+            set.visit(query.from(), ranks.first(set.size()), count, row -> {
+                new Scored(set.name(row), SortedSet.score(row)).write(out, query.withScores());
+                return true;
+            });
+        }
     }
 
     private static void zrangestore(Call call, ReplyWriter out) {
