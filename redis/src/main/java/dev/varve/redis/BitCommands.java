@@ -186,17 +186,25 @@ final class BitCommands {
         }
         byte[] target = call.key(2);
         byte[] result = new byte[0];
+        int shortest = Integer.MAX_VALUE;
+        long sourceBytes = 0;
         for (int index = 3; index < call.size(); index++) {
             byte[] source = StringValue.read(call, index).bytes();
-            if (index == 3 || source.length > result.length) {
+            sourceBytes += source.length; // A key counts each time that it is named, which bounds the work.
+            call.view().limits().check("read", sourceBytes);
+            call.view().spend(1 + source.length / StringValue.STEP_BYTES);
+            if (source.length > result.length) {
                 result = call.view().copy(index == 3 ? source : result, source.length);
             }
-            call.view().spend(1 + result.length / StringValue.STEP_BYTES);
             if (index > 3 || call.is(1, "NOT")) {
-                for (int i = 0; i < result.length; i++) {
-                    result[i] = (byte) operator.applyAsInt(result[i], i < source.length ? source[i] : 0);
+                for (int i = 0; i < source.length; i++) {
+                    result[i] = (byte) operator.applyAsInt(result[i], source[i]);
                 }
             }
+            shortest = Math.min(shortest, source.length);
+        }
+        if (call.is(1, "AND")) {
+            Arrays.fill(result, shortest, result.length, (byte) 0); // Zeros follow the end of a string.
         }
         if (result.length > 0) {
             call.view().put(target, result, 0);

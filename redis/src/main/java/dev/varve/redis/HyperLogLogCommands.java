@@ -4,6 +4,9 @@ import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
 import dev.varve.storage.format.ClusterLevel;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.TreeSet;
 
 /** The commands that estimate the number of distinct elements, with a {@link HyperLogLog} in a string. */
 final class HyperLogLogCommands {
@@ -24,7 +27,11 @@ final class HyperLogLogCommands {
     private static HyperLogLog union(Call call, StringValue first, int end) {
         HyperLogLog union = new HyperLogLog();
         call.view().spend(PASS_STEPS);
+        Set<byte[]> merged = new TreeSet<>(Arrays::compare);
         for (int index = 1; index < end; index++) {
+            if (!merged.add(call.bytes(index))) {
+                continue; // Naming a key again must not multiply the work.
+            }
             StringValue value = index == 1 ? first : StringValue.read(call, index);
             if (value.exists()) {
                 call.view().spend(PASS_STEPS);

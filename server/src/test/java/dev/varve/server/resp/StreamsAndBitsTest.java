@@ -139,6 +139,14 @@ class StreamsAndBitsTest {
     }
 
     @Test
+    void aSourceOfBitopCountsEachTimeThatItIsNamed() throws IOException {
+        call("SETRANGE wide 99999 x");
+
+        assertThat(call("BITOP OR union wide wide" + " missing".repeat(1_000))).isEqualTo(":100000");
+        assertThat(call("BITOP OR union wide wide wide")).contains("--max-batch-bytes");
+    }
+
+    @Test
     void aCommonSubsequenceHasTheLimitOfRedis() throws IOException {
         expect("""
                 MSET one ohmytext two mynewtext => +OK
