@@ -159,7 +159,6 @@ class ScrubTest {
             }
         }
         try (Store store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment())) {
-            assertThat(store.scrubStatus().damages()).isEmpty();
             List<String> errors = new ArrayList<>();
             fixture.model().range(KeyRange.all(), Order.ASCENDING).forEach(entry -> {
                 try {

@@ -7,6 +7,7 @@ import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
@@ -73,6 +74,7 @@ public final class StateMachine implements Closeable {
     private final NewDeadlines newDeadlines = new NewDeadlines();
     private final StateCopies copies;
     private final Holds holds;
+    private volatile boolean closed;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
     StateMachine(StoreDirectory directory, StateOptions options, LogOwner owner, StateListener listener)
@@ -295,7 +297,19 @@ public final class StateMachine implements Closeable {
     public @Nullable IndexEntry read(
             int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
-        return visible.read(keyspace, key, maxRevision, resident, wantsValue);
+        try {
+            return visible.read(keyspace, key, maxRevision, resident, wantsValue);
+        } catch (IOException e) {
+            readFailed(e);
+            throw e;
+        }
+    }
+
+    /** Notes the damage that any reader has met, also one of system data, so that it is repaired. */
+    private void readFailed(IOException e) {
+        if (e instanceof CorruptionException damage && !closed) { // Closed files cannot be read either.
+            damages.met(damage);
+        }
     }
 
     /**
@@ -347,12 +361,12 @@ public final class StateMachine implements Closeable {
      * @param end first index key beyond the range, or null
      */
     public RangeReader range(byte @Nullable [] start, byte @Nullable [] end, boolean ascending, long revision) {
-        return visible.range(start, end, ascending, revision, true);
+        return visible.range(start, end, ascending, revision, true).reporting(this::readFailed);
     }
 
     /** Like {@link #range}, but items have a value only if it is in the index. */
     public RangeReader index(byte @Nullable [] start, byte @Nullable [] end, boolean ascending, long revision) {
-        return visible.range(start, end, ascending, revision, false);
+        return visible.range(start, end, ascending, revision, false).reporting(this::readFailed);
     }
 
     /** The visible client writes that the log still has. */
@@ -508,6 +522,7 @@ public final class StateMachine implements Closeable {
     /** Closes the files without writing anything. */
     @Override
     public void close() throws IOException {
+        closed = true;
         holds.close();
         upkeep.close();
         List<Closeable> files = new ArrayList<>(versions.current().tables().all());

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -65,6 +66,7 @@ public final class RangeReader implements Closeable {
 
     private int chunkEntries;
     private Predicate<RangeItem> expired = item -> false;
+    private Consumer<IOException> onFailure = failure -> {};
     private boolean hidesHeads;
 
     /** The number of deleted rows in the active memtable that this reader has passed. */
@@ -108,6 +110,12 @@ public final class RangeReader implements Closeable {
     /** Skips the entries that have expired, before their values are read. Asks only about those with a deadline. */
     public RangeReader skipping(Predicate<RangeItem> hasExpired) {
         expired = hasExpired;
+        return this;
+    }
+
+    /** Tells a listener of each failure before it is thrown. */
+    public RangeReader reporting(Consumer<IOException> listener) {
+        onFailure = listener;
         return this;
     }
 
@@ -200,6 +208,7 @@ public final class RangeReader implements Closeable {
         if (first != null) {
             goBack(fromStart, fromEnd);
             if (chunk.isEmpty()) {
+                onFailure.accept(first);
                 throw first;
             }
             goOnBehind(chunk.getLast().indexKey());
