@@ -67,6 +67,12 @@ public final class StoreReader {
         this.closed = closed;
     }
 
+    /** Reads a state that belongs to no {@link Store}, such as that of an unfinished restore. */
+    @SuppressWarnings("exports") // The state is exported to the modules of the server only.
+    public static StoreReader of(Path directory, StateMachine state) {
+        return new StoreReader(directory, state, new StoreCounters(), new AtomicBoolean());
+    }
+
     void requireOpen() {
         if (closed.get()) {
             throw new StoreException(Kind.CLOSED, "the store in " + directory + " has been closed");

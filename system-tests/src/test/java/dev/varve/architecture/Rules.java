@@ -33,7 +33,7 @@ final class Rules {
             Map.entry("service", List.of("replication", "redis", "commands", "protocol", "storage")),
             Map.entry("server", List.of("service", "redis", "replication", "commands", "protocol", "storage")),
             Map.entry("client", List.of("protocol")),
-            Map.entry("cli", List.of("server", "redis", "backup", "client", "protocol", "storage")),
+            Map.entry("cli", List.of("server", "redis", "backup", "client", "commands", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
             Map.entry("bench", List.of("cli", "client", "storage")),
             Map.entry("examples", List.of("storage")));

@@ -1,8 +1,14 @@
 package dev.varve.backup.restore;
 
+import dev.varve.commands.collections.Head;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A key as it was at a restored moment.
  *
+ * @param value empty for a collection
+ * @param head null for a string. {@link RestoredKeys#rows} reads the members of a collection
  * @param deadlineMicros in the old cluster's time; 0 if the key does not expire
  */
-public record RestoredKey(byte[] key, byte[] value, long deadlineMicros) {}
+public record RestoredKey(
+        byte[] key, byte[] value, @Nullable Head head, long deadlineMicros) {}

@@ -4,7 +4,12 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.commands.DeadlineRow;
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.Rows;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreReader;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexKey;
@@ -16,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,10 +38,15 @@ public final class RestoredKeys implements Closeable {
     private final long revision;
     private final RangeReader keys;
 
-    private RestoredKeys(ReplayedStore replayed, DeadlinePolicy policy, byte[] prefix) throws IOException {
+    /** The newest state is that of the moment, since nothing is written any more. */
+    private final StoredKeys stored;
+
+    private RestoredKeys(ReplayedStore replayed, Path directory, DeadlinePolicy policy, byte[] prefix)
+            throws IOException {
         this.replayed = replayed;
         this.policy = policy;
         this.state = replayed.store().state();
+        this.stored = StoreReader.of(directory, state).newest();
         byte[] after = KeyRange.prefix(prefix).end();
         this.start = IndexKey.of(Frames.USER, prefix);
         this.end = after == null ? IndexKey.endOf(Frames.USER) : IndexKey.of(Frames.USER, after);
@@ -60,7 +71,7 @@ public final class RestoredKeys implements Closeable {
         ReplayedStore replayed = null;
         try {
             replayed = ReplayedStore.open(repository, environment, directory, options.moment(), progress);
-            return new RestoredKeys(replayed, options.deadlines(), prefix);
+            return new RestoredKeys(replayed, directory, options.deadlines(), prefix);
         } catch (IOException e) {
             try (var _ = replayed) {
                 throw Restore.explained(e, directory);
@@ -90,13 +101,24 @@ public final class RestoredKeys implements Closeable {
             long deadline = item.entry().deadlineMicros();
             // A program can give a key a deadline without a row. Such a key never expires.
             if (deadline == 0 || state.entry(Frames.SYSTEM, DeadlineRow.of(deadline, item.key()), false) == null) {
-                return new RestoredKey(item.key(), item.value(), 0);
+                return key(item, 0);
             }
             if (deadline > replayed.momentMicros()) {
-                return new RestoredKey(item.key(), item.value(), deadline);
+                return key(item, deadline);
             }
         }
         return null;
+    }
+
+    private static RestoredKey key(RangeItem item, long deadlineMicros) {
+        return item.entry().attributes()
+                ? new RestoredKey(item.key(), new byte[0], Head.decode(item.value()), deadlineMicros)
+                : new RestoredKey(item.key(), item.value(), null, deadlineMicros);
+    }
+
+    /** Opens the rows of a key that holds a collection. */
+    public Rows rows(RestoredKey key) {
+        return KeyRows.reading(stored, key.key(), Objects.requireNonNull(key.head(), "the key holds a string"));
     }
 
     /** Returns the time to live that a key gets now: null if it does not expire, not positive if it is left out. */

@@ -1,8 +1,10 @@
 package dev.varve.backup.tasks;
 
+import dev.varve.commands.collections.Head;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One change of a user's key in the log archive, without its value.
@@ -13,10 +15,18 @@ import java.util.Arrays;
  * @param key the key, or the start of a range
  * @param end the exclusive end of a range; empty if there is none
  * @param valueBytes the size of the value of a put
+ * @param head of a put that creates or changes a collection, its state afterwards; otherwise null
  */
 @SuppressWarnings("ArrayRecordComponent") // Changes are printed, never compared.
 public record ArchivedChange(
-        Instant time, long incarnation, long revision, Kind kind, byte[] key, byte[] end, int valueBytes) {
+        Instant time,
+        long incarnation,
+        long revision,
+        Kind kind,
+        byte[] key,
+        byte[] end,
+        int valueBytes,
+        @Nullable Head head) {
 
     /** The kinds of changes that a watch reports. */
     public enum Kind {

@@ -8,6 +8,7 @@ import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
+import dev.varve.commands.collections.Head;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -179,7 +180,8 @@ public final class ChangeSearch {
                         kind,
                         frame.key(),
                         kind == ArchivedChange.Kind.DELETE_RANGE ? frame.value() : new byte[0],
-                        kind == ArchivedChange.Kind.PUT ? frame.originalLength() : 0);
+                        kind == ArchivedChange.Kind.PUT ? frame.originalLength() : 0,
+                        frame.hasAttributes() ? Head.decode(frame.value()) : null);
                 if (filter.test(change)) {
                     sink.accept(change);
                 }

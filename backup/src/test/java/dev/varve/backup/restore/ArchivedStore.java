@@ -24,6 +24,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.versions.RangeItem;
@@ -128,6 +129,17 @@ final class ArchivedStore implements AutoCloseable {
                 .add(FrameKind.PUT, true, Frames.USER, bytes(key), bytes(key.repeat(100)), deadline)
                 .add(FrameKind.PUT, false, Frames.SYSTEM, DeadlineRow.of(deadline, bytes(key)), NOTHING));
         return deadline;
+    }
+
+    /** Puts the head of a set with a deadline and its deadline row, and one row of the set. Returns that row's key. */
+    byte[] putSetFor(String key, Duration ttl) {
+        long deadline = store.state().log().clock().micros() + ttl.toNanos() / 1_000;
+        byte[] row = RowKeys.prefix(bytes(key));
+        write(new FrameEncoder(0)
+                .put(true, Frames.USER, bytes(key), bytes("head".repeat(100)), deadline, true)
+                .add(FrameKind.PUT, false, Frames.ROWS, row, NOTHING)
+                .add(FrameKind.PUT, false, Frames.SYSTEM, DeadlineRow.of(deadline, bytes(key)), NOTHING));
+        return row;
     }
 
     Moment revision(long revision) {

@@ -14,6 +14,8 @@ import dev.varve.commands.DeadlineRow;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserRow;
 import dev.varve.storage.Durability;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.format.ClusterLevel;
@@ -160,6 +162,23 @@ class RestoredStateTest {
             assertThat(restored.result().deletedKeys()).isEqualTo(1);
             assertThat(restored.result().expiringKeys()).isEqualTo(1);
             assertThat(left(restored, "week")).isEqualTo(ofDays(6).minusMinutes(10));
+        }
+    }
+
+    @Test
+    void aCollectionStaysOneWhenItIsExtendedAndTakesItsRowsAlongWhenItIsDeleted() throws IOException {
+        source.start();
+        byte[] row = source.putSetFor("set", ofHours(1));
+        source.archive();
+        source.pass(ofDays(1));
+        for (DeadlinePolicy policy : DeadlinePolicy.values()) {
+            try (Restored restored = restore(policy)) {
+                StoredKeys keys = restored.store().reader().newest();
+                Stored key = keys.find(bytes("set"), false);
+                assertThat(key == null ? "absent" : "head " + key.isHead())
+                        .isEqualTo(policy == DeadlinePolicy.EXTEND ? "head true" : "absent");
+                assertThat(keys.row(row, 0, false) != null).isEqualTo(policy == DeadlinePolicy.EXTEND);
+            }
         }
     }
 

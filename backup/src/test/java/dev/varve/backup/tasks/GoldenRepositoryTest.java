@@ -16,7 +16,19 @@ import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.Moment;
+import dev.varve.backup.restore.RestoreOptions;
+import dev.varve.backup.restore.RestoredKey;
+import dev.varve.backup.restore.RestoredKeys;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows;
 import dev.varve.commands.users.Secret;
+import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Store;
+import dev.varve.storage.WriteBatch;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.GoldenFile;
 import dev.varve.testkit.SimulatedEnvironment;
@@ -30,6 +42,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -45,6 +58,14 @@ class GoldenRepositoryTest {
 
     private static final Path GOLDEN = Path.of("src/test/resources/golden");
 
+    private static final KeyRows.Owner OWNER = new KeyRows.Owner() {
+        @Override
+        public void beforeChange() {}
+
+        @Override
+        public void afterChange() {}
+    };
+
     @Test
     void thePlainRepositoryOfFormatOneIsRead() throws IOException {
         check("repository-1", null);
@@ -54,6 +75,63 @@ class GoldenRepositoryTest {
     void theEncryptedRepositoryOfFormatOneIsRead() throws IOException {
         RandomGenerator random = new Random(1);
         check("repository-1-encrypted", Objects.requireNonNull(EncryptionKey.parse(Secret.generate(random), random)));
+    }
+
+    @Test
+    void theCollectionsOfFormatOneAreRestored() throws IOException {
+        Path path = GOLDEN.resolve("repository-1-collections");
+        Repository directory = new DirectoryRepository(Environment.system(), path);
+        if (Boolean.getBoolean("golden.rewrite") && !Files.exists(path)) {
+            try (Scene scene = new Scene(SimulatedEnvironment.create(1), directory, null)) {
+                writeCollections(scene.server.store, "backup/");
+                BackupRun run = scene.startRun();
+                writeCollections(scene.server.store, "log/");
+                scene.clock.advance(Duration.ofSeconds(10));
+                Scene.step(run);
+            }
+        }
+        OpenRepository repository = OpenRepository.open(directory, null);
+        List<String> lines = new ArrayList<>();
+        lines.add(Catalog.read(repository)
+                .periods()
+                .getLast()
+                .groups()
+                .getLast()
+                .last()
+                .object());
+        Environment target = SimulatedEnvironment.create(7).environment();
+        try (RestoredKeys keys = RestoredKeys.open(
+                repository,
+                target,
+                Server.DATA,
+                RestoreOptions.to(Moment.LATEST),
+                new byte[0],
+                ProgressListener.NONE)) {
+            for (RestoredKey key = keys.next(); key != null; key = keys.next()) {
+                Rows rows = keys.rows(key);
+                List<Integer> contents = new ArrayList<>();
+                rows.forEach(row -> contents.add(Arrays.hashCode(row.suffix()) ^ Arrays.hashCode(row.value())));
+                lines.add(new String(key.key(), UTF_8) + ": " + rows.type().text() + " of " + contents.size()
+                        + " rows with hash " + contents.hashCode());
+            }
+        }
+        GoldenFile.compare("repository-1-collections.txt", String.join("\n", lines) + "\n");
+    }
+
+    /** Writes a list whose rows stand in its head, one that has rows of its own, and a message. */
+    private static void writeCollections(Store store, String prefix) {
+        WriteBatch batch = new WriteBatch();
+        for (int count : new int[] {3, 70}) {
+            byte[] key = Server.bytes(prefix + count);
+            KeyRows rows = KeyRows.create(key, KeyType.LIST, count, Thresholds.DEFAULTS, ReadCosts.FREE, OWNER);
+            for (int i = 0; i < count; i++) {
+                rows.add(new byte[] {1, (byte) i}, Server.bytes("element".repeat(i == 1 ? 50 : 1) + i));
+            }
+            CollectionChanges.of(batch).putHead(key, rows.head(), 0);
+            var _ = rows.addRowsTo(batch);
+        }
+        CollectionChanges.of(batch).publish(Server.bytes("news"), Server.bytes("written"), false);
+        store.write(batch, Durability.MAJORITY);
     }
 
     private static void check(String name, @Nullable ObjectCipher cipher) throws IOException {

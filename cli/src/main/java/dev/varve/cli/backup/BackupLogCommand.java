@@ -15,6 +15,7 @@ import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
+import dev.varve.commands.collections.Head;
 import dev.varve.protocol.Utf8;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.io.Environment;
@@ -166,6 +167,10 @@ final class BackupLogCommand implements Callable<Integer> {
 
     private static String subject(ArchivedChange change) {
         String text = Printable.of(change.key());
+        Head head = change.head();
+        if (head != null) {
+            return text + "  " + head.type().text() + " of " + Reports.count(head.size(), "item");
+        }
         return switch (change.kind()) {
             case PUT -> text + "  " + Reports.count(change.valueBytes(), "byte");
             case DELETE, EXPIRE -> text;
@@ -189,7 +194,11 @@ final class BackupLogCommand implements Callable<Integer> {
                 writeKey(json, "end", change.end());
             }
         }
-        if (change.kind() == ArchivedChange.Kind.PUT) {
+        Head head = change.head();
+        if (head != null) {
+            json.writeStringProperty("type", head.type().text());
+            json.writeNumberProperty("size", head.size());
+        } else if (change.kind() == ArchivedChange.Kind.PUT) {
             json.writeNumberProperty("valueBytes", change.valueBytes());
         }
     }

@@ -4,23 +4,26 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.RestoredKey;
 import dev.varve.backup.restore.RestoredKeys;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.ConditionFailedException;
 import dev.varve.client.Entry;
 import dev.varve.client.InterruptedAnswerException;
 import dev.varve.client.Keys;
+import dev.varve.client.Listed;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
+import dev.varve.commands.collections.Head;
+import dev.varve.protocol.ErrorCode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +32,8 @@ import org.jspecify.annotations.Nullable;
  * Compares restored keys with those of a running cluster, and puts them back. It takes a chunk of restored keys, reads
  * the same range of the cluster, and then writes. So its memory is bounded, and no range is open during a write.
  *
- * <p>Each put has a condition, so a key that a client writes meanwhile stays. Nothing is deleted.
+ * <p>Each put has a condition, so a key that a client writes meanwhile stays. Nothing is deleted. A large collection
+ * is put back in parts ({@link CollectionReturn}).
  */
 final class KeyReturn {
 
@@ -38,6 +42,9 @@ final class KeyReturn {
 
     /** How often in a row a range may break off without bringing a key. */
     private static final int BREAKS_MAX = 3;
+
+    /** What a row adds to a write, besides its collection's key and its own bytes. */
+    private static final int ROW_BYTES = 64;
 
     private static final int TOO_LARGE = 413;
     private static final int URI_TOO_LONG = 414;
@@ -76,6 +83,26 @@ final class KeyReturn {
     /** @param revision the revision that the key must still have; null if it must be absent */
     private record Put(RestoredKey key, @Nullable String revision) {}
 
+    /**
+     * A key of the cluster.
+     *
+     * @param value empty for a collection, and in a range of only keys
+     * @param digest that of a collection's items; otherwise null
+     */
+    private record Present(
+            byte[] key, byte[] value, @Nullable String digest) {
+
+        /** A short text that differs between contents. */
+        String checksum() {
+            if (digest != null) {
+                return digest;
+            }
+            CRC32C crc = new CRC32C();
+            crc.update(value);
+            return Long.toString(crc.getValue());
+        }
+    }
+
     private final VarveClient client;
     private final Rules rules;
     private final RestoredKeys restored;
@@ -84,6 +111,8 @@ final class KeyReturn {
 
     /** The last key of the cluster or the backup that was compared; null before the first one. */
     private byte @Nullable [] position;
+
+    private int incomplete;
 
     KeyReturn(VarveClient client, Rules rules, RestoredKeys restored, Listener listener, ProgressListener progress) {
         this.client = client;
@@ -97,12 +126,7 @@ final class KeyReturn {
     static void checkAccess(VarveClient client, Rules rules) {
         var _ = client.list(RangeQuery.prefix(rules.prefix()).withKeysOnly().withLimit(1));
         if (rules.write()) {
-            byte[] key = rules.prefix().length == 0 ? RangeQuery.first() : rules.prefix();
-            try {
-                client.write(new WriteBatch().ifAbsent(key).ifPresent(key).put(key, new byte[0]));
-            } catch (ConditionFailedException expected) {
-                // The two conditions contradict each other, and rights are checked before them.
-            }
+            var _ = revision(client, rules.prefix().length == 0 ? RangeQuery.first() : rules.prefix());
         }
     }
 
@@ -152,19 +176,21 @@ final class KeyReturn {
     }
 
     private static long size(RestoredKey key) {
-        return (long) key.key().length + key.value().length;
+        Head head = key.head();
+        long rowsBytes = head == null ? 0 : head.sizeBytes() + head.count() * (key.key().length + ROW_BYTES);
+        return rowsBytes + key.key().length + key.value().length;
     }
 
     @FunctionalInterface
     private interface Visitor {
-        void visit(Entry entry) throws IOException;
+        void visit(Present key) throws IOException;
     }
 
     /** Reads the cluster's keys after the position, up to a last one. Continues a range that breaks off. */
     private void read(RangeQuery range, byte @Nullable [] last, Visitor visitor) throws IOException {
         for (int breaks = 1; ; breaks++) {
-            try (RangeReader reader = client.entries(range.withAfter(position))) {
-                for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
+            try (PresentKeys keys = new PresentKeys(range.withAfter(position))) {
+                for (Present entry = keys.next(); entry != null; entry = keys.next()) {
                     if (last != null && Arrays.compareUnsigned(entry.key(), last) > 0) {
                         break; // The client takes an end of many 0xFF bytes for no end.
                     }
@@ -182,37 +208,117 @@ final class KeyReturn {
         }
     }
 
-    /** A key to replace, with a checksum of the cluster's value. The values of a chunk could fill the heap. */
-    private record Differing(RestoredKey key, long checksum) {}
+    /** Reads a range of the cluster, and joins the parts of each collection. */
+    private final class PresentKeys implements AutoCloseable {
 
-    private void compare(Entry present, @Nullable RestoredKey key, List<Differing> differing) throws IOException {
+        private final RangeReader reader;
+
+        /** What follows the last collection, if that was read already. */
+        private @Nullable Listed ahead;
+
+        private boolean ended;
+
+        PresentKeys(RangeQuery range) {
+            this.reader = range.keysOnly() ? client.entriesWithTypes(range) : client.entriesWithItems(range);
+        }
+
+        @Nullable
+        Present next() throws IOException {
+            Listed first = ahead != null || ended ? ahead : reader.nextListed();
+            ahead = null;
+            if (!(first instanceof CollectionPart start)) {
+                return first == null
+                        ? null
+                        : new Present(first.key(), first instanceof Entry entry ? entry.value() : new byte[0], null);
+            }
+            ItemsDigest digest = new ItemsDigest(start.type());
+            digest.add(start.items());
+            for (ahead = reader.nextListed();
+                    ahead instanceof CollectionPart part && part.part() > 0;
+                    ahead = reader.nextListed()) {
+                Pause.checkInterrupt();
+                digest.add(part.items());
+            }
+            ended = ahead == null;
+            return new Present(start.key(), new byte[0], digest.text());
+        }
+
+        @Override
+        public void close() {
+            reader.close();
+        }
+    }
+
+    /** A key to replace, with a checksum of the cluster's value. The values of a chunk could fill the heap. */
+    private record Differing(RestoredKey key, String checksum, boolean isCollection) {}
+
+    private void compare(Present present, @Nullable RestoredKey key, List<Differing> differing) throws IOException {
         if (key == null) {
             listener.found(present.key(), Outcome.NEW);
-        } else if (Arrays.equals(present.value(), key.value())) {
+        } else if (isSame(present, key)) {
             listener.found(key.key(), Outcome.SAME);
         } else if (isExpired(key)) {
             listener.found(key.key(), Outcome.EXPIRED);
         } else if (rules.write() && rules.overwrite()) {
-            differing.add(new Differing(key, checksum(present.value())));
+            differing.add(new Differing(key, present.checksum(), present.digest() != null));
         } else {
             listener.found(key.key(), Outcome.DIFFERENT);
         }
     }
 
-    private static long checksum(byte[] value) {
-        CRC32C crc = new CRC32C();
-        crc.update(value);
-        return crc.getValue();
+    private boolean isSame(Present present, RestoredKey key) throws IOException {
+        if (present.digest() == null || key.head() == null) {
+            return present.digest() == null && key.head() == null && Arrays.equals(present.value(), key.value());
+        }
+        return present.digest().equals(new CollectionReturn(restored, key).digest());
     }
 
     /** A range has no revisions, so this reads the key again. */
     private void addReplacement(Differing differing, List<Put> puts) throws IOException {
-        Entry present = client.getEntry(differing.key().key());
-        if (present == null || checksum(present.value()) != differing.checksum()) {
-            listener.found(differing.key().key(), Outcome.CHANGED);
+        byte[] key = differing.key().key();
+        String revision = differing.isCollection()
+                ? revisionOfCollection(key, differing.checksum())
+                : revisionOfString(key, differing.checksum());
+        if (revision == null) {
+            listener.found(key, Outcome.CHANGED);
         } else {
-            puts.add(new Put(differing.key(), Objects.requireNonNull(present.revision())));
+            puts.add(new Put(differing.key(), revision));
         }
+    }
+
+    /** Returns null if the key no longer has this checksum. */
+    private @Nullable String revisionOfString(byte[] key, String checksum) {
+        try {
+            Entry entry = client.getEntry(key);
+            return entry != null
+                            && new Present(key, entry.value(), null).checksum().equals(checksum)
+                    ? entry.revision()
+                    : null;
+        } catch (RefusedException e) {
+            if (e.code().equals(ErrorCode.WRONG_TYPE.code())) {
+                return null;
+            }
+            throw e;
+        }
+    }
+
+    /** Returns null if the key no longer has this checksum. The revision is read first, so it is never too new. */
+    private @Nullable String revisionOfCollection(byte[] key, String checksum) throws IOException {
+        String revision = revision(client, key);
+        try (PresentKeys keys = new PresentKeys(RangeQuery.between(key, key))) {
+            Present present = keys.next();
+            return present != null && present.checksum().equals(checksum) ? revision : null;
+        }
+    }
+
+    /** Returns the revision of a key of any type, or null if it is absent. Needs the right to write the key. */
+    private static @Nullable String revision(VarveClient client, byte[] key) {
+        try {
+            client.write(new WriteBatch().ifAbsent(key).ifPresent(key).put(key, new byte[0]));
+        } catch (ConditionFailedException expected) {
+            return expected.revision(); // The two conditions contradict each other, and rights are checked before them.
+        }
+        throw new IllegalStateException("the key " + Keys.show(key) + " is both absent and present");
     }
 
     private boolean isExpired(RestoredKey key) {
@@ -267,7 +373,11 @@ final class KeyReturn {
         writeTogether(rest.subList(rest.size() / 2, rest.size()));
     }
 
-    private void send(List<Put> puts) {
+    private void send(List<Put> puts) throws IOException {
+        if (puts.size() == 1 && puts.getFirst().key().head() != null) {
+            sendInParts(puts.getFirst());
+            return;
+        }
         if (puts.size() == 1) { // A single value may be larger than any batch, and is sent without base64.
             Put put = puts.getFirst();
             PutOptions options = new PutOptions(ttl(put.key()), put.revision(), put.revision() == null);
@@ -278,9 +388,33 @@ final class KeyReturn {
         for (Put put : puts) {
             RestoredKey key = put.key();
             String revision = put.revision();
-            (revision == null ? batch.ifAbsent(key.key()) : batch.ifRevision(key.key(), revision))
-                    .put(key.key(), key.value(), ttl(key));
+            var _ = revision == null ? batch.ifAbsent(key.key()) : batch.ifRevision(key.key(), revision);
+            if (key.head() == null) {
+                batch.put(key.key(), key.value(), ttl(key));
+            } else {
+                batch.put(new CollectionReturn(restored, key).whole(ttl(key)));
+            }
         }
         client.write(batch);
+    }
+
+    private void sendInParts(Put put) throws IOException {
+        CollectionReturn collection = new CollectionReturn(restored, put.key());
+        try {
+            collection.send(client, put.revision(), () -> ttl(put.key()));
+        } catch (IOException | RuntimeException e) {
+            if (collection.hasBegun()) {
+                incomplete++;
+                progress.note(
+                        "Only a part of the collection " + Keys.show(put.key().key())
+                                + " is back. Stop the clients that write it, and repeat the command with --overwrite.");
+            }
+            throw e;
+        }
+    }
+
+    /** Returns the number of collections of which only a part was put back. */
+    int incomplete() {
+        return incomplete;
     }
 }

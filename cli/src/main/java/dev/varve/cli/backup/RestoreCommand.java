@@ -226,11 +226,14 @@ public final class RestoreCommand implements Callable<Integer> {
                     WorkDirectory work = WorkDirectory.create(workParent());
                     RestoredKeys restored = restoreKeys(open, environment, work.path(), options, bytes)) {
                 KeyReturnReport report = new KeyReturnReport(console, output.format(), rules, list);
+                int incomplete;
                 // A bar would be drawn between the listed keys.
                 try (TaskProgress progress =
                         list && console.outTerminal() ? TaskProgress.withoutBar(console) : new TaskProgress(console)) {
                     progress.begin(yes ? "Putting keys back" : "Comparing", restored.count(), Unit.ITEMS);
-                    new KeyReturn(client, rules, restored, report, progress).run();
+                    KeyReturn keys = new KeyReturn(client, rules, restored, report, progress);
+                    keys.run();
+                    incomplete = keys.incomplete();
                 }
                 report.finish(restored.moment(), environment.wallClock().instant());
                 if (report.writes() == 0 && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
@@ -238,7 +241,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     console.say("The latest state may already lack the lost keys. Find the delete with 'varve backup"
                             + " log', and give --to before:REVISION.");
                 }
-                return report.count(KeyReturn.Outcome.REFUSED) == 0 ? ExitCode.OK : ExitCode.FAILED;
+                return report.count(KeyReturn.Outcome.REFUSED) + incomplete == 0 ? ExitCode.OK : ExitCode.FAILED;
             }
         }
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
@@ -16,6 +17,7 @@ import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
@@ -166,6 +168,44 @@ class VerifyTest {
         assertThat(shown).contains(", compressed to ").contains(", deadline 2027-01-15T08:00:00.");
         assertThat(shell.run("inspect", files(".table").getFirst().toString())).isEqualTo(ExitCode.OK);
         assertThat(shell.out()).contains("1000 bytes at segment ").contains(", deadline 2027-01-15T08:00:00.");
+    }
+
+    @Test
+    void headsRowsAndMessagesAreVerifiedAndShown() throws IOException {
+        try (Store store = Store.open(data, SMALL)) {
+            for (int i = 0; i <= 2000; i++) {
+                byte[] value = new byte[1000];
+                random.nextBytes(value);
+                Arrays.fill(value, 500, 1000, (byte) 7); // So that it is compressed when it is moved.
+                byte[] key = ("key" + random.nextInt(500)).getBytes(UTF_8);
+                byte[] prefix = RowKeys.prefix(key);
+                WriteBatch batch = new WriteBatch();
+                CollectionChanges changes = CollectionChanges.of(batch);
+                changes.putHead(key, value, 0);
+                changes.putRow(Arrays.copyOf(prefix, prefix.length + 1), value);
+                changes.publish("news".getBytes(UTF_8), new byte[3], false);
+                if (i == 2000) {
+                    store.compact();
+                }
+                store.write(batch, Durability.ACCEPTED);
+            }
+        }
+        assertThat(shell.run("verify", data.toString())).as(shell.out()).isEqualTo(ExitCode.OK);
+        assertThat(inspected(".values")).containsPattern("compressed to \\d+, head of a collection");
+        assertThat(inspected(".table"))
+                .contains(", head of a collection")
+                .containsPattern("row of \\S*key\\d+\\S* 00 @");
+        assertThat(inspected(".log")).containsPattern("message channel \\S*news\\S*, 3 bytes");
+    }
+
+    private String inspected(String suffix) throws IOException {
+        StringBuilder shown = new StringBuilder();
+        for (Path file : files(suffix)) {
+            assertThat(shell.run("inspect", file.toString(), "--limit", "100000"))
+                    .isEqualTo(ExitCode.OK);
+            shown.append(shell.out());
+        }
+        return shown.toString();
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -66,6 +67,24 @@ class LogSpaceTest {
         assertRefused(1, "b, c");
         look(1000, 9, 0);
         assertThat(space.full(true)).containsExactly("b", "c");
+    }
+
+    @Test
+    void aWriteThatRemovesMembersMayUseHalfOfTheReserveAndRowsAndMessagesNone() {
+        look(1000, 8, 0);
+        WriteBatch row = new WriteBatch();
+        CollectionChanges.of(row).putRow(new byte[1], new byte[1]);
+        WriteBatch message = new WriteBatch();
+        CollectionChanges.of(message).publish(new byte[1], new byte[1], false);
+        WriteBatch pop = new WriteBatch();
+        CollectionChanges.of(pop).putHead(new byte[1], new byte[1], 0);
+        CollectionChanges.of(pop).markShrinking();
+
+        assertThatThrownBy(() -> space.admit(row, 100)).hasMessageContaining("full");
+        assertThatThrownBy(() -> space.admit(message, 100)).hasMessageContaining("full");
+        space.admit(pop, 4 * MIB);
+        assertThatThrownBy(() -> space.admit(pop, 100)).hasMessageContaining("full");
+        space.admit(DELETE, 100);
     }
 
     @Test

@@ -1,0 +1,95 @@
+package dev.varve.cli.backup;
+
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.restore.RestoredKey;
+import dev.varve.backup.restore.RestoredKeys;
+import dev.varve.client.CollectionPart;
+import dev.varve.client.RefusedException;
+import dev.varve.client.VarveClient;
+import dev.varve.client.WriteBatch;
+import dev.varve.commands.operations.Rows;
+import dev.varve.redis.ItemReader;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reads one restored collection, to compare it or to put it back. Each instance is used for one of these, once. */
+final class CollectionReturn {
+
+    private static final int TOO_LARGE = 413;
+
+    private final byte[] key;
+    private final String type;
+    private final ItemReader items;
+
+    /** The number of parts that the cluster has taken. */
+    private long parts;
+
+    /** The revision that the key must have for the next part; null if it must be absent. */
+    private @Nullable String revision;
+
+    CollectionReturn(RestoredKeys restored, RestoredKey key) {
+        Rows rows = restored.rows(key);
+        this.key = key.key();
+        this.type = rows.type().text();
+        this.items = new ItemReader(key.key(), rows);
+    }
+
+    /** See {@link ItemsDigest#text}. */
+    String digest() throws IOException {
+        ItemsDigest digest = new ItemsDigest(type);
+        while (items.hasNext()) {
+            Pause.checkInterrupt();
+            digest.add(items.next());
+        }
+        return digest.text();
+    }
+
+    /** Returns a small collection as one part. */
+    CollectionPart whole(@Nullable Duration ttl) {
+        List<List<byte[]>> all = new ArrayList<>();
+        while (items.hasNext()) {
+            all.addAll(items.next());
+        }
+        return new CollectionPart(key, type, 0, all, ttl);
+    }
+
+    /**
+     * Writes the collection part by part. Each part has the condition that no client has written the key since the part
+     * before.
+     *
+     * @param present the revision that the key must have at first; null if it must be absent
+     */
+    void send(VarveClient client, @Nullable String present, Supplier<@Nullable Duration> ttl) throws IOException {
+        revision = present;
+        while (items.hasNext()) {
+            Pause.checkInterrupt();
+            send(client, items.next(), ttl);
+        }
+    }
+
+    /** Halves a part that exceeds the cluster's limit for a write. */
+    private void send(VarveClient client, List<List<byte[]>> part, Supplier<@Nullable Duration> ttl) {
+        WriteBatch batch =
+                revision == null ? new WriteBatch().ifAbsent(key) : new WriteBatch().ifRevision(key, revision);
+        try {
+            revision = client.write(batch.put(new CollectionPart(key, type, parts, part, ttl.get())))
+                    .revision();
+            parts++;
+        } catch (RefusedException e) {
+            if (e.status() != TOO_LARGE || part.size() < 2) {
+                throw e;
+            }
+            send(client, part.subList(0, part.size() / 2), ttl);
+            send(client, part.subList(part.size() / 2, part.size()), ttl);
+        }
+    }
+
+    /** Returns whether the cluster has taken a part. */
+    boolean hasBegun() {
+        return parts > 0;
+    }
+}
