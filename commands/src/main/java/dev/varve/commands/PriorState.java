@@ -5,6 +5,8 @@ import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -16,6 +18,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +35,12 @@ final class PriorState implements ReadCosts {
 
     /** So many keys count as part of the command itself. */
     private static final int FREE_KEYS = 1000;
+
+    /** A slow run holds its keys and a thread, so it may compute only so long. Scripts add their own limits. */
+    private static final int COMPUTE_SECONDS_MAX = 30;
+
+    /** A slow run reads the clock after so many steps. */
+    private static final int CLOCK_STEPS = 10_000;
 
     /** For what a stopped command waits. */
     enum Wait {
@@ -125,6 +134,9 @@ final class PriorState implements ReadCosts {
 
     private long diskNanos;
     private long diskSinceNanos;
+
+    /** When the run first read the clock, less its waits for the disk until then; null before that. */
+    private @Nullable Long computesSinceNanos;
 
     /** The key whose head was read last, and that head. A run may look at many heads, and keeps only this one. */
     private @Nullable Key headKey;
@@ -472,6 +484,26 @@ final class PriorState implements ReadCosts {
         stepsLeft -= steps + bytes / STEP_BYTES;
         if (stepsLeft < 0) {
             needThread();
+            stepsLeft = CLOCK_STEPS;
+            requireTime();
+        }
+    }
+
+    private void requireTime() {
+        long nanos = state.nanos() - diskNanos;
+        computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
+        long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
+        for (Operation operation : command.command.operations()) {
+            if (excessNanos <= 0) {
+                return;
+            }
+            excessNanos -= operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0;
+        }
+        if (excessNanos > 0) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write has computed for more than " + COMPUTE_SECONDS_MAX
+                            + " s, which is the limit; nothing was written. Send it in parts");
         }
     }
 

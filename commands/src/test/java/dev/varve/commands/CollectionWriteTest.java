@@ -398,6 +398,21 @@ final class CollectionWriteTest {
     }
 
     @Test
+    void aRunMayComputeForThirtySeconds() {
+        int[] seconds = {0};
+        Answer answer = change(view -> {
+            view.put(A, ONE, 0);
+            for (; seconds[0] < 100; seconds[0]++) {
+                view.spend(1_000_000);
+                log.nanos += 1_000_000_000;
+            }
+        });
+        assertRefused(answer, "more than 30 s");
+        assertThat(seconds[0]).isEqualTo(31);
+        assertThat(log.revision()).isZero();
+    }
+
+    @Test
     void rowsMessagesAndRangesNeedRights() {
         fill(A, 100, 1);
         long revision = log.revision();
