@@ -6,6 +6,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.redis.RedisCall;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
@@ -85,12 +86,17 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** Called some times a second. */
     final void tick(long now) {
-        if (now - deadlineNanos > 0) {
+        if (now - deadlineNanos > 0 && !awaitsOutcome()) {
             fail(
                     awaitsMemory
                             ? Refusals.overloaded("No memory became free for the request before its deadline.")
                             : ifLate());
         }
+    }
+
+    /** Returns whether a blocked client's try is in flight. The store ends it when it knows the outcome. */
+    private boolean awaitsOutcome() {
+        return isInFlight() && commands.getFirst().task instanceof RedisCall call && call.isRepeatedUntilKnown();
     }
 
     // ---- Memory for the replies ----

@@ -238,7 +238,7 @@ class QueueChaosTest {
                 acknowledged.put(job, node);
             }
         }
-        pause(15);
+        pause(50);
     }
 
     private void subscribe(String node, RedisConnection client) throws IOException {
