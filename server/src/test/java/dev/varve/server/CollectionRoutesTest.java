@@ -219,6 +219,13 @@ class CollectionRoutesTest extends SharedServer {
     }
 
     @Test
+    void aBatchHasALimitedNumberOfItems() throws IOException {
+        Answer answer = tryPut("{'key':'k','type':'list','items':[" + "1,".repeat(32_768) + "1]}");
+        assertProblem(answer, 413, "batch-too-large");
+        assertThat(answer.text()).contains("more than 32768 items");
+    }
+
+    @Test
     void everyPartGivesTheKeyItsRevision() throws IOException {
         put("{'key':'k','type':'set','items':['a']}");
         String revision = put("{'key':'k','type':'set','part':1,'items':['a']}");

@@ -38,6 +38,12 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     /** The same for a string of an item. */
     private static final int STRING_BYTES = 64;
 
+    /** The same for a collection, besides its items. */
+    private static final int COLLECTION_BYTES = 2000;
+
+    /** An item becomes up to two rows, which take much more memory and time on the leader than their size suggests. */
+    private static final int ITEMS_MAX = 32_768;
+
     /** The entries of one batch may take a third of the heap. */
     private static final long ENTRIES_BYTES_MAX = Runtime.getRuntime().maxMemory() / 3;
 
@@ -62,6 +68,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     private int conditions;
     private int ranges;
+    private int itemCount;
 
     /** The memory that the entries need. */
     private long neededBytes;
@@ -166,7 +173,12 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     @Override
     public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
-        add(key, 0, COMPUTED_BYTES);
+        itemCount += items.size();
+        if (itemCount > ITEMS_MAX) {
+            throw Limits.tooManyEntries("The batch has more than " + ITEMS_MAX + " items of collections.", "");
+        }
+        add(key, 0, COLLECTION_BYTES);
+        items.forEach(_ -> count(0, ENTRY_BYTES));
         operations.set(write.size());
         long micros = timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
         write.add(new PutItems(key, KeyType.valueOf(type.toUpperCase(Locale.ROOT)), part == 0, micros, items));
