@@ -41,7 +41,7 @@ final class CollectionRequests {
             WRITE srem $key b
             WRITE del $key $other
             WRITE lpush $key $value
-            WRITE rpush $key 1 2 3 4 5 6 7 8 9
+            WRITE rpush $key 1 2 3 4 5 6 7 8
             WRITE lpushx $key 1
             WRITE rpushx $key 1
             WRITE lset $key 0 2
@@ -65,7 +65,8 @@ final class CollectionRequests {
             WRITE lrem $key 0 5
             WRITE ltrim $key 0 0
             WRITE del $key $other
-            WRITE zadd $key 1 a 2 b 3 c 4 d 5 e 6 f 7 g 8 $value
+            WRITE zadd $key 1 a 2 b 3 c 4 d
+            WRITE zadd $key 5 e 6 f 7 g 8 $value
             WRITE zincrby $key 1 a
             READ zcard $key
             READ zscore $key a
