@@ -37,9 +37,9 @@ final class OperationsRead {
 
     /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
     void begin() {
+        requireRights(); // The view checks each key too, but a command may fail before it reaches its later keys.
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory();
         if (results == null) {
-            requireRights();
             inPool(() -> reserve(0));
         } else {
             reader.results(results);

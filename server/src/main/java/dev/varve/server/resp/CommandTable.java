@@ -62,6 +62,8 @@ final class CommandTable {
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
         plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);
+        subcommands("xgroup", "create:-5,createconsumer:5,delconsumer:5,destroy:4,setid:-5,help:2");
+        subcommands("xinfo", "consumers:4,groups:3,stream:-3,help:2");
         subcommands("memory", "usage:-3");
         subcommands("object", "encoding:3,refcount:3,idletime:3,freq:3,help:2");
 

@@ -83,6 +83,9 @@ class StreamsAndBitsTest {
                 XTRIM s MAXLEN 0 => :2
                 XGROUP DESTROY s g => :1
                 EXISTS s => :1
+                MULTI => +OK
+                XGROUP DESTROY s => -ERR wrong number of arguments for 'xgroup|destroy' command
+                DISCARD => +OK
                 XADD s 2 d 4 => -ERR The ID specified in XADD is equal or smaller than the target stream top item
                 """);
     }

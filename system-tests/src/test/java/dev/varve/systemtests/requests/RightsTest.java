@@ -298,7 +298,7 @@ class RightsTest {
     private static boolean namesOwnKeys(Row row, Input input) {
         return List.of("$key", "$other", "$prefix").stream()
                 .filter(row::has)
-                .allMatch(placeholder -> IntStream.range(0, row.has("<") ? input.repeats() : 1)
+                .allMatch(placeholder -> IntStream.range(0, row.repeats(placeholder) ? input.repeats() : 1)
                         .allMatch(i -> input.fill(placeholder, i).startsWith("app/")));
     }
 

@@ -45,6 +45,12 @@ record Row(Need need, String line, @Nullable String body) {
         return line.contains(placeholder) || (body != null && body.contains(placeholder));
     }
 
+    /** Returns whether a placeholder is part of the repeated group. */
+    boolean repeats(String placeholder) {
+        Matcher group = GROUP.matcher(body == null ? line : body);
+        return group.matches() && group.group(2).contains(placeholder);
+    }
+
     /** Returns whether this is a row for an entry of the server's tables. */
     boolean isFor(String entry) {
         return isRedis()

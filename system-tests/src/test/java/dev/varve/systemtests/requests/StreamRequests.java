@@ -19,6 +19,7 @@ final class StreamRequests {
             WRITE bitop xor $other <$key>
             WRITE del $key $other
             WRITE xadd $key maxlen ~ 100 * <field $value>
+            LOGIN xgroup help
             WRITE xgroup create $key $text 0
             READ xlen $key
             READ xrange $key - +
@@ -29,7 +30,14 @@ final class StreamRequests {
             WRITE xclaim $key 1 $text 0 <1-1>
             WRITE xautoclaim $key 1 $text 0 0
             READ xinfo stream $key full count 0
+            READ xinfo groups $key
+            READ xinfo consumers $key 1
+            LOGIN xinfo help
             WRITE xack $key 1 <1-1>
+            WRITE xgroup setid $key 1 0
+            WRITE xgroup createconsumer $key 1 ann
+            WRITE xgroup delconsumer $key 1 ann
+            WRITE xgroup destroy $key 1
             WRITE xsetid $key $text
             WRITE xdel $key <1-1>
             WRITE xtrim $key maxlen 0
