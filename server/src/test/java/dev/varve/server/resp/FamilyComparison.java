@@ -89,15 +89,14 @@ final class FamilyComparison {
         return difference;
     }
 
-    private static boolean isComparable(List<String> words, Mode mode) {
+    private boolean isComparable(List<String> words, Mode mode) {
+        boolean isBlockingPop = words.getFirst().matches("B[LRZ].*");
+        if (isBlockingPop && (mode == Mode.PLAIN || (mode == Mode.LUA && redis70))) {
+            return false; // It could wait for ever, and Redis 7.0 refuses it in scripts.
+        }
         RedisCommand command = RedisCommands.find(words.getFirst().getBytes(ISO_8859_1));
         if (command == null || !command.accepts(words.size())) {
             return mode != Mode.MULTI; // It would discard the whole transaction.
-        }
-        if (mode == Mode.PLAIN
-                && command.has(RedisCommand.Flag.BLOCKING)
-                && command.name().startsWith("b")) {
-            return false; // A blocking pop could wait for ever.
         }
         if (mode != Mode.PLAIN && command.arity() == -2 && command.keys().first() == 2 && !hasSubcommand(words)) {
             return false;
