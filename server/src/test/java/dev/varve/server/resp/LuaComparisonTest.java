@@ -3,10 +3,12 @@ package dev.varve.server.resp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.ClusterSettings;
+import dev.varve.server.RespOptions;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.testkit.network.FreePort;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -38,6 +40,7 @@ class LuaComparisonTest {
         ServerOptions options = ServerOptions.builder(directory.resolve("varve"))
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .respOptions(new RespOptions(null, "varve", 1, Duration.ofMinutes(1), 64 << 20))
                 .build();
         int redisPort = FreePort.find();
         Process redis = RedisComparisonTest.redis(redisPort, directory);
@@ -45,7 +48,6 @@ class LuaComparisonTest {
                 RedisSocket expected = RedisComparisonTest.connect(redisPort);
                 RedisSocket actual = new RedisSocket(
                         Objects.requireNonNull(server.respAddress()).getPort())) {
-            actual.call("CONFIG", "SET", "lua-time-limit", "60000");
             for (int done = 0; done < SCRIPTS && differences.size() < DIFFERENCES_MAX; done += PIPELINE) {
                 List<List<String>> commands =
                         Stream.generate(scripts::next).limit(PIPELINE).toList();
