@@ -105,7 +105,11 @@ final class ServerCommands {
                                         + connection.loop().network().connections(),
                                 "blocked_clients:"
                                         + server.services().waits().waiters().count()),
-                "Memory", lines("used_memory:" + (memory.totalMemory() - memory.freeMemory())),
+                "Memory",
+                        lines(
+                                "used_memory:" + (memory.totalMemory() - memory.freeMemory()),
+                                "used_memory_scripts:" + server.scripts().cachedBytes(),
+                                "number_of_cached_scripts:" + server.scripts().cachedScripts()),
                 "Stats",
                         lines(
                                 "total_connections_received:" + counts.connections(),

@@ -66,6 +66,7 @@ class ScriptCommandsTest {
             assertThat(client.call("SCRIPT", "KILL")).startsWith("-NOTBUSY ");
             assertThat(client.call("SCRIPT", "EXISTS", name, "0")).isEqualTo("*2 :1 :0");
             assertThat(client.call("SCRIPT", "FLUSH")).isEqualTo("+OK");
+            assertThat(client.call("INFO", "memory")).contains("number_of_cached_scripts:0");
             assertThat(client.call("EVALSHA", name, "0")).startsWith("-NOSCRIPT ");
         }
     }
