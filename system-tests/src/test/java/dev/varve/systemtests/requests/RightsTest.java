@@ -290,7 +290,7 @@ class RightsTest {
         if (text.contains(PLANTED) || (count.find() && Long.parseLong(count.group(1)) > OWN_KEYS_MAX)) {
             faults.add(what + " shows other keys: " + answer);
         }
-        if (row.isFor("info") && !user.monitors() && text.matches("(?s).*(total_|used_|connected_|process_id).*")) {
+        if (row.isFor("info") && !user.monitors() && text.matches("(?s).*(total_|used_|_clients|process_id).*")) {
             faults.add(what + " shows figures: " + answer);
         }
     }
