@@ -113,6 +113,11 @@ public final class Script {
         return chunk;
     }
 
+    /** Frees the code, which only the cache counts. A call that still waits compiles the script again. */
+    void dropCode() {
+        chunk = null;
+    }
+
     long sizeBytes() {
         return BYTES + text.length + codeBytes;
     }

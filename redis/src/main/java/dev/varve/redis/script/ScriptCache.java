@@ -38,24 +38,35 @@ final class ScriptCache {
 
     /** Adds a script, or counts it again after it was compiled. One that is larger than the cache is left out. */
     synchronized void put(Script script) {
-        remove(script.name());
+        Entry former = entries.remove(script.name());
+        usedBytes -= former == null ? 0 : former.bytes;
+        if (former != null && !former.script.equals(script)) {
+            former.script.dropCode();
+        }
         Entry added = new Entry(script, script.sizeBytes());
         if (added.bytes <= capacityBytes) {
             entries.put(script.name(), added);
             usedBytes += added.bytes;
         }
         for (Iterator<Entry> oldest = entries.values().iterator(); usedBytes > capacityBytes; oldest.remove()) {
-            usedBytes -= oldest.next().bytes;
+            drop(oldest.next());
         }
     }
 
     synchronized void remove(String name) {
         Entry removed = entries.remove(name);
-        usedBytes -= removed == null ? 0 : removed.bytes;
+        if (removed != null) {
+            drop(removed);
+        }
     }
 
     synchronized void clear() {
+        entries.values().forEach(this::drop);
         entries.clear();
-        usedBytes = 0;
+    }
+
+    private void drop(Entry entry) {
+        usedBytes -= entry.bytes;
+        entry.script.dropCode();
     }
 }

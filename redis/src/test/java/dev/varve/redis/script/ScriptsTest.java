@@ -276,6 +276,23 @@ class ScriptsTest {
     }
 
     @Test
+    void aCallThatWaitsKeepsNoCodeOutsideTheCache() {
+        Scripts node = node();
+        String table = "return #{" + "1,".repeat(2000) + "}";
+        EncodedOperation waiting = call(node, table, "0");
+        Script script = Objects.requireNonNull(node.find(Script.nameOf(table.getBytes(ISO_8859_1))));
+        for (int i = 0; i < 50; i++) {
+            node.add(("return " + i + " --" + "x".repeat(50_000)).getBytes(ISO_8859_1));
+        }
+
+        assertThat(script.chunk()).isNull();
+        assertThat(submit(waiting).join()).isEqualTo(":2000");
+        node.flush();
+        assertThat(script.chunk()).isNull();
+        assertThat(node.cachedBytes()).isZero();
+    }
+
+    @Test
     void aLargeTextIsCompiledInThePool() {
         Scripts node = node();
         EncodedOperation wrong = call(node, "return ) --" + "x".repeat(100_000), "0");
