@@ -1,6 +1,7 @@
 package dev.varve.commands.operations;
 
 import dev.varve.storage.format.ClusterLevel;
+import java.util.Collection;
 
 /**
  * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own, and
@@ -52,8 +53,12 @@ public interface EncodedOperation extends Operation {
         return this;
     }
 
-    /** Returns the form that is sent after {@link Result.Failure#SEND_AGAIN}. It must not fail in that way. */
-    default EncodedOperation complete() {
+    /**
+     * Returns the form that is sent after {@link Result.Failure#SEND_AGAIN}, with everything that the leader may lack.
+     *
+     * @param carried the names of what earlier operations of the same write carry. The operation adds its own
+     */
+    default EncodedOperation complete(Collection<String> carried) {
         return this;
     }
 }

@@ -13,6 +13,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -169,8 +170,10 @@ final class ScriptCall implements EncodedOperation {
     }
 
     @Override
-    public EncodedOperation complete() {
-        return new ScriptCall(scripts, name, script, arguments, (flags & ~IN_PIPELINE) | WITH_TEXT, timeLimitMillis);
+    public EncodedOperation complete(Collection<String> carried) {
+        int text = carried.contains(name) ? 0 : WITH_TEXT; // The leader caches the text when it reads the first call.
+        carried.add(name);
+        return new ScriptCall(scripts, name, script, arguments, (flags & ~IN_PIPELINE) | text, timeLimitMillis);
     }
 
     // ---- Between nodes ----

@@ -21,8 +21,10 @@ import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
@@ -266,7 +268,7 @@ class ScriptsTest {
 
         assertThat(call.encode().length).isLessThan(100);
         assertThat(submit(leader.decode(call.encode())).join()).isEqualTo("SEND_AGAIN");
-        EncodedOperation complete = leader.decode(call.complete().encode());
+        EncodedOperation complete = leader.decode(call.complete(new HashSet<>()).encode());
         assertThat(Objects.requireNonNull(leader.find(Script.nameOf(text.getBytes(ISO_8859_1))))
                         .chunk())
                 .as("decoding compiles nothing")
@@ -290,6 +292,19 @@ class ScriptsTest {
         node.flush();
         assertThat(script.chunk()).isNull();
         assertThat(node.cachedBytes()).isZero();
+    }
+
+    @Test
+    void aTransactionCarriesTheTextOfAScriptOnce() {
+        Scripts leader = node();
+        EncodedOperation call = call(scripts, "return 7 --" + "x".repeat(1000), "0");
+        Set<String> carried = new HashSet<>();
+        EncodedOperation first = call.complete(carried);
+        EncodedOperation second = call.complete(carried);
+
+        assertThat(second.sizeBytes()).isLessThan(100);
+        assertThat(submit(leader.decode(first.encode())).join()).isEqualTo(":7");
+        assertThat(submit(leader.decode(second.encode())).join()).isEqualTo(":7");
     }
 
     @Test

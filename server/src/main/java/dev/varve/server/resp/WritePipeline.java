@@ -18,8 +18,10 @@ import dev.varve.service.WriteTerms;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -155,19 +157,20 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
 
     private Write operations(boolean hasLevel) {
         Write write = new Write();
+        Set<String> carried = new HashSet<>();
         boolean returnsValues = false;
         for (PipedCommand command : commands) {
             for (Operation operation : command.submitted.operations()) {
                 returnsValues |= operation.returnsValue();
                 raisesLevel |= !hasLevel && operation.level() >= ClusterLevel.REDIS;
-                write.add(operation instanceof EncodedOperation encoded ? form(encoded, command) : operation);
+                write.add(operation instanceof EncodedOperation encoded ? form(encoded, command, carried) : operation);
             }
         }
         return write.continueOnFailure(returnsValues ? replyBytesMax : Integer.MAX_VALUE);
     }
 
-    private EncodedOperation form(EncodedOperation operation, PipedCommand command) {
-        return command.complete ? operation.complete() : isShared() ? operation.inPipeline() : operation;
+    private EncodedOperation form(EncodedOperation operation, PipedCommand command, Set<String> carried) {
+        return command.complete ? operation.complete(carried) : isShared() ? operation.inPipeline() : operation;
     }
 
     @Override
