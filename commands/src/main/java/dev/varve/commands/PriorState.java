@@ -5,8 +5,6 @@ import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredRows;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -36,7 +34,7 @@ final class PriorState implements ReadCosts {
     /** So many keys count as part of the command itself. */
     private static final int FREE_KEYS = 1000;
 
-    /** A slow run holds its keys and a thread, so it may compute only so long. Scripts add their own limits. */
+    /** A slow run holds its keys and a thread, so it may compute only so long. One script may add its limit. */
     private static final int COMPUTE_SECONDS_MAX = 30;
 
     /** A slow run reads the clock after so many steps. */
@@ -493,13 +491,7 @@ final class PriorState implements ReadCosts {
         long nanos = state.nanos() - diskNanos;
         computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
         long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
-        for (Operation operation : command.command.operations()) {
-            if (excessNanos <= 0) {
-                return;
-            }
-            excessNanos -= operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0;
-        }
-        if (excessNanos > 0) {
+        if (excessNanos > 0 && !command.command.has(operation -> operation.extraNanos() >= excessNanos)) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write has computed for more than " + COMPUTE_SECONDS_MAX

@@ -11,6 +11,7 @@ import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -63,6 +64,33 @@ final class EncodedOperationTest {
         }
     }
 
+    /** Computes for a while, and may take a minute longer than other operations. */
+    private record Computing(FakeLog clock, int seconds) implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of();
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            view.spend(Integer.MAX_VALUE);
+            clock.nanos += TimeUnit.SECONDS.toNanos(seconds);
+            view.spend(Integer.MAX_VALUE);
+            return Result.of(true);
+        }
+
+        @Override
+        public long extraNanos() {
+            return TimeUnit.MINUTES.toNanos(1);
+        }
+
+        @Override
+        public byte[] encode() {
+            return new byte[0];
+        }
+    }
+
     private Answer submit(RequestId name, Operation... operations) {
         Answer answer = new Answer();
         sequencer.submit(Commands.transact(operations).named(name), Durability.MAJORITY, answer);
@@ -73,6 +101,14 @@ final class EncodedOperationTest {
 
     private static RequestId name(int number) {
         return RequestId.ofNode(1, 0, number);
+    }
+
+    @Test
+    void manyScriptsDoNotAddUpTheirTimeLimits() {
+        Operation slow = new Computing(log, 40);
+
+        assertThat(submit(name(1), slow, slow).committed).isPositive();
+        assertThat(submit(name(2), slow, slow, slow).failure).hasMessageContaining("has computed for more than");
     }
 
     @Test
