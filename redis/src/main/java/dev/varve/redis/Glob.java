@@ -31,6 +31,11 @@ public final class Glob {
         return Arrays.copyOf(pattern, end);
     }
 
+    /** Returns how many comparisons it can take to match a key. */
+    long work(byte[] key) {
+        return (long) pattern.length * key.length;
+    }
+
     public boolean matches(byte[] key) {
         // Goes back only to the last star: what an earlier one matched can stay as it is.
         int at = 0;

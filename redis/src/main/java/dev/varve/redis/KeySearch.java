@@ -123,6 +123,7 @@ public record KeySearch(
         List<byte[]> names = new ArrayList<>();
         visit(call, (key, found) -> {
             byte[] name = call.database().name(key);
+            Costs.pass(call.view(), pattern == null ? 0 : pattern.work(name));
             if (matches(name, found)) {
                 call.view().hold(KEY_BYTES + (long) name.length);
                 names.add(name);
