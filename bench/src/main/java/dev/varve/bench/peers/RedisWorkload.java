@@ -1,28 +1,60 @@
 package dev.varve.bench.peers;
 
 import java.util.List;
+import java.util.Locale;
 
 /**
- * What {@code redis-benchmark} sends.
+ * What clients send in one row of {@code bench/redis}.
  *
- * @param command {@code set} or {@code get}
  * @param pipeline how many commands each client sends at once
- * @param least the least ratio of Varve's rate to that of Redis that is wanted
+ * @param commands are sent one after the other, each as often. {@code #} stands for a random number below {@code keys},
+ *     and {@code VALUE} for 256 bytes. Without commands, BullMQ runs empty jobs
+ * @param timesValkey the least ratio of Varve's rate to that of Valkey that is wanted
+ * @param timesKvrocks the same for Kvrocks; 0 if there is no such target
  */
-record RedisWorkload(String command, int clients, int pipeline, double least) {
+record RedisWorkload(
+        String title, int clients, int pipeline, int keys, List<String> commands, double timesValkey, double timesKvrocks) {
 
-    static final List<RedisWorkload> ALL = List.of(
-            new RedisWorkload("set", 64, 1, 1.0),
-            new RedisWorkload("set", 256, 1, 1.0),
-            new RedisWorkload("set", 64, 16, 0.5),
-            new RedisWorkload("get", 64, 1, 0.8));
+    static final int KEYS = 200_000;
+    static final int MEMBERS = 1_000_000;
 
-    String id() {
-        return command + "-" + clients + (pipeline == 1 ? "" : "-pipeline-" + pipeline);
+    static final List<RedisWorkload> STRINGS = List.of(
+            strings("SET, 1 client", 1, 1, "SET s:# VALUE", 1.0),
+            strings("SET, 64 clients", 64, 1, "SET s:# VALUE", 1.1),
+            strings("SET, 256 clients", 256, 1, "SET s:# VALUE", 1.1),
+            strings("SET, 16 pipelined", 64, 16, "SET s:# VALUE", 1.3),
+            strings("SET EX, 64 clients", 64, 1, "SET e:# VALUE EX 3600", 1.1),
+            strings("SET EX, 16 pipelined", 64, 16, "SET e:# VALUE EX 3600", 1.1),
+            strings("INCR, 64 clients", 64, 1, "INCR n:#", 1.0),
+            strings("INCR of one key, 16 pipelined", 64, 16, "INCR n", 1.0),
+            strings("GET, 1 client", 1, 1, "GET s:#", 1.0),
+            strings("GET, 64 clients", 64, 1, "GET s:#", 1.0),
+            strings("GET, 16 pipelined", 64, 16, "GET s:#", 1.0),
+            strings("MGET of 10, 64 clients", 64, 1, "MGET" + " s:#".repeat(10), 1.0));
+
+    static final List<RedisWorkload> COLLECTIONS = List.of(
+            collection("HSET", KEYS, "HSET hash f:# VALUE"),
+            collection("SADD", KEYS, "SADD set m:#"),
+            collection("LPUSH with RPOP", KEYS, "LPUSH list VALUE", "RPOP list"),
+            collection("XADD", KEYS, "XADD stream MAXLEN ~ 100000 * f VALUE"),
+            collection("ZADD among a million members", MEMBERS, "ZADD board # m:#"),
+            collection("HGET", KEYS, "HGET user:# f3"),
+            collection("HGETALL of ten fields", KEYS, "HGETALL user:#"),
+            collection("BullMQ, empty jobs", 0));
+
+    private static RedisWorkload strings(String title, int clients, int pipeline, String command, double timesValkey) {
+        return new RedisWorkload(title, clients, pipeline, KEYS, List.of(command), timesValkey, 0);
     }
 
-    String title() {
-        return (command.equals("set") ? "durable SET, " : "GET, ") + clients + " clients"
-                + (pipeline == 1 ? "" : ", " + pipeline + " at once");
+    private static RedisWorkload collection(String title, int keys, String... commands) {
+        return new RedisWorkload(title, 64, 1, keys, List.of(commands), 0.7, 1.5);
+    }
+
+    String id() {
+        return title.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
+    }
+
+    boolean isBullMq() {
+        return commands.isEmpty();
     }
 }
