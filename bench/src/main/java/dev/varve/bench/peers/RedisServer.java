@@ -1,9 +1,9 @@
 package dev.varve.bench.peers;
 
-import java.util.stream.Stream;
 import dev.varve.bench.harness.ServerStarter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** A server for Redis clients, set up so that it syncs every write before it answers. */
 enum RedisServer {
@@ -23,10 +23,12 @@ enum RedisServer {
     List<String> command(Path varve, int port) {
         String peer = "--bind 127.0.0.1 --port " + port + " --dir " + program;
         String arguments = switch (this) {
-            case VARVE -> "server --data " + program + " --http " + ServerStarter.freeAddress() + " --resp 127.0.0.1:" + port;
+            case VARVE ->
+                "server --data " + program + " --http " + ServerStarter.freeAddress() + " --resp 127.0.0.1:" + port;
             case VALKEY -> peer + " --appendonly yes --appendfsync always --save "; // The last word is empty.
             case KVROCKS -> peer + " --rocksdb.write_options.sync yes";
         };
-        return Stream.concat(Stream.of(this == VARVE ? varve.toString() : program), Stream.of(arguments.split(" ", -1))).toList();
+        return Stream.concat(Stream.of(this == VARVE ? varve.toString() : program), Stream.of(arguments.split(" ", -1)))
+                .toList();
     }
 }

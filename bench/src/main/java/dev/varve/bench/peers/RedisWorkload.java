@@ -13,7 +13,13 @@ import java.util.Locale;
  * @param timesKvrocks the same for Kvrocks; 0 if there is no such target
  */
 record RedisWorkload(
-        String title, int clients, int pipeline, int keys, List<String> commands, double timesValkey, double timesKvrocks) {
+        String title,
+        int clients,
+        int pipeline,
+        int keys,
+        List<String> commands,
+        double timesValkey,
+        double timesKvrocks) {
 
     static final int KEYS = 200_000;
     static final int MEMBERS = 1_000_000;

@@ -38,7 +38,12 @@ final class Configuration {
     private final Map<String, Setting> settings = new TreeMap<>();
 
     Configuration(RespOptions options, Scripts scripts) {
-        fixed("save", "");
+        settings.put("save", new Setting(() -> "", schedule -> {
+            if (!schedule.isEmpty()) {
+                throw unchangeable("save");
+            }
+            return () -> {};
+        }));
         fixed("appendonly", "yes");
         fixed("appendfsync", "always");
         fixed("databases", Integer.toString(options.databases()));
@@ -60,10 +65,7 @@ final class Configuration {
 
     private void fixed(String name, String value) {
         settings.put(name, new Setting(() -> value, wanted -> {
-            if (!wanted.equalsIgnoreCase(value)) {
-                throw unchangeable(name);
-            }
-            return () -> {};
+            throw unchangeable(name);
         }));
     }
 
