@@ -21,7 +21,6 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
-import dev.varve.storage.index.TableInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -212,9 +211,8 @@ class HeadsAndRowsTest {
                     machine.clock().advance(Duration.ofSeconds(1));
                     LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
                 }
-                TableInfo table = store.state().manifestState().tables().getLast();
-                assertThat(table.rangeTombstones()).isEqualTo(1);
-                assertThat(table.tombstones()).isZero();
+                // A merge may have dropped the range tombstone already, together with the rows that it hides.
+                assertThat(store.state().manifestState().tables()).isNotEmpty().allMatch(table -> table.tombstones() == 0);
             }
         }
     }

@@ -35,7 +35,10 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
         FAIL
     }
 
-    /** Reads a command. A user without the right {@code admin} reaches only the connections of that same user. */
+    /**
+     * Reads a command. A user without the right {@code admin} reaches only the connections of that same user. Without a
+     * login that is only the asker's own: other connections may be about to log in.
+     */
     static ClientQuestion of(Arguments arguments, long asker, Caller caller) {
         if (arguments.size() > ARGUMENTS_MAX) {
             throw new CommandException("ERR the command has " + arguments.size() + " arguments, the limit is "
@@ -46,7 +49,7 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
                 ? list(arguments, filters)
                 : arguments.is(1, "KILL") ? kill(arguments, filters) : unblock(arguments, filters);
         if (!caller.has(Permission.ADMIN)) {
-            only(filters, "login", caller.isAnonymous() ? Clients.NO_LOGIN : caller.name());
+            only(filters, caller.isAnonymous() ? "id" : "login", caller.isAnonymous() ? Long.toString(asker) : caller.name());
         }
         return new ClientQuestion(action, asker, filters);
     }

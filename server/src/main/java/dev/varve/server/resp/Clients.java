@@ -23,9 +23,6 @@ import org.jspecify.annotations.Nullable;
 /** Lists, kills and unblocks the connections of Redis clients, on all nodes. */
 final class Clients {
 
-    /** Stands for a client that has not logged in. A user can be named {@code default}, but not this. */
-    static final String NO_LOGIN = "anonymous";
-
     /** The most that one node contributes to a list. */
     private static final int LIST_BYTES_MAX = 4 << 20;
 
@@ -136,7 +133,8 @@ final class Clients {
             case "addr" -> address(connection.channel().remoteAddress());
             case "laddr" -> address(connection.channel().localAddress());
             case "user" -> Objects.requireNonNullElse(connection.login().name(), "default");
-            case "login" -> Objects.requireNonNullElse(connection.login().name(), NO_LOGIN);
+            // A user can be named "default", but not "anonymous".
+case "login" -> Objects.requireNonNullElse(connection.login().name(), "anonymous");
             case "type" -> connection.isSubscribed() ? "pubsub" : "normal";
             default -> throw new IllegalArgumentException("a connection has no property " + name);
         };

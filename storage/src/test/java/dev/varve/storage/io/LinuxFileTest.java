@@ -153,16 +153,24 @@ class LinuxFileTest {
 
     /**
      * Reads a piece of each 64 KiB part of the file, and waits until one part is in memory as a whole. One read is not
-     * enough: if the disk delivers a page while the file still asks whether it is in memory, nothing more is read.
+     * enough: if the disk delivers a page while the file still asks whether it is in memory, nothing more is read. On a
+     * busy machine that can happen to all pieces, so they are forgotten and read again.
      */
     private void readAndAwaitSurroundings(LinuxFile file) throws Exception {
         int part = 16;
-        for (int end = part; end <= PAGES; end += part) {
-            read(file, (end - 1) * PAGE);
-        }
         long deadline = System.nanoTime() + PATIENCE.toNanos();
-        for (int from = 0; kept(from, from + part, 1) < part; from = (from + part) % PAGES) {
+        while (true) {
+            for (int end = part; end <= PAGES; end += part) {
+                read(file, (end - 1) * PAGE);
+            }
+            long again = System.nanoTime() + PATIENCE.toNanos() / 10;
+            for (int from = 0; System.nanoTime() < again; from = (from + part) % PAGES) {
+                if (kept(from, from + part, 1) == part) {
+                    return;
+                }
+            }
             assertThat(System.nanoTime()).as("a whole part is in memory").isLessThan(deadline);
+            forgetIt();
         }
     }
 
