@@ -36,7 +36,7 @@ final class ScriptCache {
         return entry == null ? null : entry.script;
     }
 
-    /** Adds a script, or counts it again after it was compiled. One that is larger than the cache is left out. */
+    /** Adds a script. One that is larger than the cache is left out. */
     synchronized void put(Script script) {
         Entry former = entries.remove(script.name());
         usedBytes -= former == null ? 0 : former.bytes;
@@ -53,7 +53,12 @@ final class ScriptCache {
         }
     }
 
-    synchronized void remove(String name) {
+    /** Counts a script again after it was compiled. One that was flushed or dropped meanwhile stays out. */
+synchronized void recount(Script script) {
+    if (script.equals(find(script.name()))) { put(script); } else { script.dropCode(); }
+}
+
+synchronized void remove(String name) {
         Entry removed = entries.remove(name);
         if (removed != null) {
             drop(removed);

@@ -199,8 +199,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     /** Compiles a script, and drops it from the cache if that is not possible. */
     Chunk compile(Script script, Meter meter) {
         try {
-            Chunk chunk = script.compile(meter, cache.capacityBytes());
-            cache.put(script);
+            Chunk chunk = script.compile(meter, cache.capacityBytes()); cache.recount(script);
             return chunk;
         } catch (CommandException e) {
             cache.remove(script.name());
