@@ -80,6 +80,7 @@ final class WriteView implements KeyView {
     private long expiredBytes;
 
     private long copiedBytes;
+    private int scannedKeys;
     private Map<HeldKey, RowChanges> changedRows = Map.of();
 
     /**
@@ -324,7 +325,16 @@ final class WriteView implements KeyView {
                 own.put(name.key, Optional.ofNullable(now(name, change)).map(StoredValue::type));
             }
         });
-        KeyScan.visit(range, state, prior, own, key -> !isInDeletedRange(key) && readable.test(key), visitor);
+        KeyScan.visit(
+                range,
+                state,
+                prior,
+                own,
+                key -> {
+                    ValueLimits.checkScanned(++scannedKeys);
+                    return !isInDeletedRange(key) && readable.test(key);
+                },
+                visitor);
     }
 
     // ---- For operations: collections and messages ----

@@ -77,6 +77,7 @@ final class ReadView implements KeyView, ReadCosts {
     private long valueBytes;
     private long heldBytes;
     private long stepsLeft = QUICK_STEPS;
+    private int scannedKeys;
     private long diskNanos;
     private long diskSinceNanos;
     private @Nullable RandomGenerator random;
@@ -207,6 +208,7 @@ final class ReadView implements KeyView, ReadCosts {
         try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false)) {
             while (StoredRows.next(cursor, this)) {
                 spend(1);
+                ValueLimits.checkScanned(++scannedKeys);
                 if (caller.user().may(Right.Kind.READ, cursor.key())) {
                     requireTime(cursor.deadlineMicros());
                     if (!visitor.visit(cursor.key(), () -> Head.typeAt(cursor))) {

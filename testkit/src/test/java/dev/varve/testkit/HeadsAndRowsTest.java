@@ -212,7 +212,9 @@ class HeadsAndRowsTest {
                     LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
                 }
                 // A merge may have dropped the range tombstone already, together with the rows that it hides.
-                assertThat(store.state().manifestState().tables()).isNotEmpty().allMatch(table -> table.tombstones() == 0);
+                assertThat(store.state().manifestState().tables())
+                        .isNotEmpty()
+                        .allMatch(table -> table.tombstones() == 0);
             }
         }
     }

@@ -54,11 +54,15 @@ final class ScriptCache {
     }
 
     /** Counts a script again after it was compiled. One that was flushed or dropped meanwhile stays out. */
-synchronized void recount(Script script) {
-    if (script.equals(find(script.name()))) { put(script); } else { script.dropCode(); }
-}
+    synchronized void recount(Script script) {
+        if (script.equals(find(script.name()))) {
+            put(script);
+        } else {
+            script.dropCode();
+        }
+    }
 
-synchronized void remove(String name) {
+    synchronized void remove(String name) {
         Entry removed = entries.remove(name);
         if (removed != null) {
             drop(removed);

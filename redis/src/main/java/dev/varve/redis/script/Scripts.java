@@ -199,7 +199,8 @@ public final class Scripts implements EncodedOperation.Decoder {
     /** Compiles a script, and drops it from the cache if that is not possible. */
     Chunk compile(Script script, Meter meter) {
         try {
-            Chunk chunk = script.compile(meter, cache.capacityBytes()); cache.recount(script);
+            Chunk chunk = script.compile(meter, cache.capacityBytes());
+            cache.recount(script);
             return chunk;
         } catch (CommandException e) {
             cache.remove(script.name());

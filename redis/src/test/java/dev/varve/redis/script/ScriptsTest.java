@@ -295,16 +295,16 @@ class ScriptsTest {
     }
 
     @Test
-void aCallThatRunsAfterAFlushDoesNotBringItsScriptBack() {
-    Scripts node = node();
-    EncodedOperation waiting = call(node, "return 7", "0");
-    node.flush();
+    void aCallThatRunsAfterAFlushDoesNotBringItsScriptBack() {
+        Scripts node = node();
+        EncodedOperation waiting = call(node, "return 7", "0");
+        node.flush();
 
-    assertThat(submit(waiting).join()).isEqualTo(":7");
-    assertThat(node.cachedScripts()).isZero();
-}
+        assertThat(submit(waiting).join()).isEqualTo(":7");
+        assertThat(node.cachedScripts()).isZero();
+    }
 
-@Test
+    @Test
     void aTransactionCarriesTheTextOfAScriptOnce() {
         Scripts leader = node();
         EncodedOperation call = call(scripts, "return 7 --" + "x".repeat(1000), "0");

@@ -49,7 +49,10 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
                 ? list(arguments, filters)
                 : arguments.is(1, "KILL") ? kill(arguments, filters) : unblock(arguments, filters);
         if (!caller.has(Permission.ADMIN)) {
-            only(filters, caller.isAnonymous() ? "id" : "login", caller.isAnonymous() ? Long.toString(asker) : caller.name());
+            only(
+                    filters,
+                    caller.isAnonymous() ? "id" : "login",
+                    caller.isAnonymous() ? Long.toString(asker) : caller.name());
         }
         return new ClientQuestion(action, asker, filters);
     }

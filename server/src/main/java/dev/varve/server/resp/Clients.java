@@ -134,7 +134,7 @@ final class Clients {
             case "laddr" -> address(connection.channel().localAddress());
             case "user" -> Objects.requireNonNullElse(connection.login().name(), "default");
             // A user can be named "default", but not "anonymous".
-case "login" -> Objects.requireNonNullElse(connection.login().name(), "anonymous");
+            case "login" -> Objects.requireNonNullElse(connection.login().name(), "anonymous");
             case "type" -> connection.isSubscribed() ? "pubsub" : "normal";
             default -> throw new IllegalArgumentException("a connection has no property " + name);
         };

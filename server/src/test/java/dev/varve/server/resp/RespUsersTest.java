@@ -351,18 +351,19 @@ class RespUsersTest {
     }
 
     @Test
-void aClientWithoutASecretCannotKillOneThatIsAboutToLogIn() throws Exception {
-    http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[{\"read\":\"public/\"}]}");
-    try (RedisSocket stranger = connect(null); RedisSocket arriving = connect(null)) {
-        assertThat(arriving.call("PING")).isEqualTo("+PONG");
-        assertThat(stranger.call("CLIENT", "KILL", "TYPE", "normal")).isEqualTo(":0");
-        assertThat(arriving.call("AUTH", admin)).isEqualTo("+OK");
-    } finally {
-        http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[]}");
+    void aClientWithoutASecretCannotKillOneThatIsAboutToLogIn() throws Exception {
+        http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[{\"read\":\"public/\"}]}");
+        try (RedisSocket stranger = connect(null);
+                RedisSocket arriving = connect(null)) {
+            assertThat(arriving.call("PING")).isEqualTo("+PONG");
+            assertThat(stranger.call("CLIENT", "KILL", "TYPE", "normal")).isEqualTo(":0");
+            assertThat(arriving.call("AUTH", admin)).isEqualTo("+OK");
+        } finally {
+            http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[]}");
+        }
     }
-}
 
-@Test
+    @Test
     void operatorsSeeClientsWithoutASecret() throws Exception {
         double before = metric("varve_anonymous_requests_total");
         double refused = metric("varve_requests_total{operation=\"read\",outcome=\"unauthenticated\"}");

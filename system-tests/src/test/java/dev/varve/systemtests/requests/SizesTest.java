@@ -67,7 +67,7 @@ class SizesTest {
             "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds) \\d|\\d characters).*");
 
     private static final Pattern ABOUT_SIZE =
-            Pattern.compile("(?s).*(bytes|limit|memory|too large|too long|too many).*");
+            Pattern.compile("(?s).*(bytes|limit|(?<!max)memory|too large|too long|too many).*");
 
     private final List<Row> rows = FULL ? Requests.all() : Requests.sample();
     private final List<String> faults = new ArrayList<>();
