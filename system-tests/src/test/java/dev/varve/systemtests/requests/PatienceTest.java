@@ -102,7 +102,7 @@ class PatienceTest {
     /** Opens a connection for each row, which has sent its request and read the answer. */
     private List<Client> clients() throws IOException {
         List<Client> clients = new ArrayList<>();
-        for (Row row : Requests.all()) {
+        for (Row row : Requests.part(encrypted ? 1 : 0)) {
             Wire wire = connect(row.isRedis());
             wire.call(row, INPUT, null);
             clients.add(new Client(row, wire));

@@ -197,14 +197,27 @@ final class Requests {
     /** Of the families' rows that take no large input, a sample has one in so many. */
     private static final int SAMPLE_STEP = 10;
 
+    /** With {@code -Dvarve.rows.step=N}, a {@linkplain #part part} has every N-th row of the data types. */
+    private static final int PART_STEP = Integer.getInteger("varve.rows.step", 1);
+
     private Requests() {}
+
+    /** Returns the rows for one turn of a test. So many turns as the step have all rows together. */
+    static List<Row> part(int turn) {
+        List<Row> ofTypes = redisRows(CollectionRequests.REDIS + StreamRequests.REDIS).stream()
+                .filter(row -> !row.isFor("del"))
+                .toList();
+        return all().stream()
+                .filter(row -> !ofTypes.contains(row) || (ofTypes.indexOf(row) + turn) % PART_STEP == 0)
+                .toList();
+    }
 
     /** Returns the rows for a test that is slow for each: all but most of the families' rows without large input. */
     static List<Row> sample() {
         List<Row> plain = redisRows(String.join("", FAMILIES)).stream()
                 .filter(row -> Stream.of("$value", "$text", "<").noneMatch(row::has) && !row.isFor("del"))
                 .toList();
-        return all().stream()
+        return part(0).stream()
                 .filter(row -> plain.indexOf(row) % SAMPLE_STEP <= 0)
                 .toList();
     }

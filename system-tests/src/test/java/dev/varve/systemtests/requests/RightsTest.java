@@ -109,7 +109,6 @@ class RightsTest {
         }
     }
 
-    private final List<Row> rows = Requests.all();
     private final List<Way> ways = new ArrayList<>();
     private final Map<User, String> secrets = new EnumMap<>(User.class);
     private final List<String> faults = new ArrayList<>();
@@ -229,7 +228,7 @@ class RightsTest {
         String before = outside();
         for (Way way : ways) {
             Map<Boolean, Wire> open = new HashMap<>();
-            for (Row row : rows) {
+            for (Row row : Requests.part(ways.indexOf(way))) {
                 boolean namesKeys = row.has("$key") || row.has("$prefix");
                 for (Input input : namesKeys && user != User.ADMIN ? INPUTS : List.of(FOREIGN)) {
                     Wire wire = open.remove(row.isRedis());
@@ -308,6 +307,7 @@ class RightsTest {
     void anOpenConnectionLosesItsRightsAtOnce(User user) throws IOException {
         for (Way way : ways) {
             String secret = secret(user);
+            List<Row> rows = Requests.part(ways.indexOf(way));
             List<Wire> wires = new ArrayList<>();
             for (Row row : rows) {
                 wires.add(row.isRedis() ? login(way, secret) : nodes.connect(way.node, false, way.tls));
