@@ -7,13 +7,13 @@
  * {@link dev.varve.commands.collections.RowSource}: the stored rows, covered by the
  * {@link dev.varve.commands.collections.RowChanges} of pending writes and of its own command.
  *
- * <pre>{@code
+ * {@snippet class=dev.varve.commands.collections.ManualExamples region=read :
  * StoredKeys keys = StoredKeys.of(snapshot);
  * Head head = Head.of(keys.key(key, -1, false));
  * if (head != null) {
- *     KeyRows.reading(keys, key, head).forEach(row -> print(row.suffix(), row.value()));
+ *     KeyRows.reading(keys, key, head).forEach(visitor);
  * }
- * }</pre>
+ * }
  *
  * <p>A head is immutable. All other objects are used by one thread at a time.
  */
