@@ -19,6 +19,9 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -82,6 +85,7 @@ class PatienceTest {
                 .tls(certificate::files)
                 .insecure(true)
                 .eventLoops(1)
+                .requestMemoryBytes(400 << 20) // No client waits for memory while the clock jumps.
                 .build());
     }
 
@@ -126,6 +130,15 @@ class PatienceTest {
             probe.sendMost(late.bytes(INPUT, null));
             assertThat(probe.answer(late).status()).isEqualTo(503);
         }
+    }
+
+    /** Returns the unsent bytes of each Redis connection, line by line. */
+    private static String unsent(Wire wire) throws IOException {
+        return Pattern.compile(" omem=(\\d+)")
+                .matcher(wire.call("CLIENT", "LIST").text())
+                .results()
+                .map(field -> field.group(1))
+                .collect(Collectors.joining("\n"));
     }
 
     /** The next reply belongs to the next command. */
@@ -237,8 +250,16 @@ class PatienceTest {
 
     @Test
     void aClientThatStopsReadingIsResetAndHoldsNothing() throws IOException {
-        List<Client> clients =
-                clients().stream().filter(client -> !client.hasQuit()).toList();
+        List<Client> clients = new ArrayList<>();
+        int turn = 0;
+        for (Client client : clients()) {
+            // Filling a socket takes long with TLS.
+            if (client.hasQuit() || (encrypted && !client.watches() && turn++ % Requests.PART_STEP != 0)) {
+                client.wire.close();
+            } else {
+                clients.add(client);
+            }
+        }
         Wire other = connect(true);
         other.call("SET", "large", "x".repeat(LARGE_BYTES));
         for (Client client : clients) {
@@ -257,8 +278,21 @@ class PatienceTest {
                     .toList());
         }
 
-        // Only the watch, the other client and the request for the metric stay.
-        while (metric("varve_connections") > 3) {
+        // A read that is under way when the clock jumps would miss its deadline. So all sockets must be full first.
+        String before = "";
+        for (String now = unsent(other);
+                !now.equals(before) || now.lines().filter("0"::equals).count() > 1;
+                now = unsent(other)) {
+            before = now;
+            LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
+        }
+
+        // Only the watches, the other client and the request for the metric stay.
+        long staying = clients.stream().filter(Client::watches).count() + 2;
+        for (int passes = 0; metric("varve_connections") > staying; passes++) {
+            assertThat(passes)
+                    .as("timeouts after which connections are still open")
+                    .isLessThan(200);
             pass(TIMEOUTS.write().plus(MARGIN));
             assertThat(other.call("INCR", "other").isError()).isFalse();
         }

@@ -198,7 +198,7 @@ final class Requests {
     private static final int SAMPLE_STEP = 10;
 
     /** With {@code -Dvarve.rows.step=N}, a {@linkplain #part part} has every N-th row of the data types. */
-    private static final int PART_STEP = Integer.getInteger("varve.rows.step", 1);
+    static final int PART_STEP = Integer.getInteger("varve.rows.step", 1);
 
     private Requests() {}
 
