@@ -39,9 +39,10 @@ class Trial:
 
     def start(self, role):
         with self.log.open("a") as log:
+            # Many programs start at once, and must not take the processors from the server.
             process = subprocess.Popen(
-                [*self.program.command, role], env=self.environment, cwd=self.log.parent, text=True, bufsize=1,
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, start_new_session=True)
+                ["nice", *self.program.command, role], env=self.environment, cwd=self.log.parent, text=True, bufsize=1,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, process_group=0)
         self.processes.append(process)
         threading.Thread(target=self.read, args=(process,), daemon=True).start()
         return process
