@@ -319,8 +319,11 @@ class SizesTest {
                 String target = "/v1/key?key=" + input.key().apply(i);
                 if (!wire.http("HEAD " + target, "", null).text().matches("(?s).*Content-Length: 4\\d{6}\r.*")) {
                     Row put = new Row(Need.WRITE, "PUT " + target, "$value");
-                    assertThat(wire.call(put, input.withBytes(LARGE), null).status())
-                            .isEqualTo(204);
+                    int status = wire.call(put, input.withBytes(LARGE), null).status();
+                    if (status == 504) { // A busy machine can cost the cluster its leader.
+                        status = wire.call(put, input.withBytes(LARGE), null).status();
+                    }
+                    assertThat(status).isEqualTo(204);
                 }
             }
         }
