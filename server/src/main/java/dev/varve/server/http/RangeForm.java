@@ -18,7 +18,7 @@ interface RangeForm {
     /** Adds the entry that a step has reached. Some are written to {@code out} at once. */
     void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out);
 
-    /** Adds what stands behind the last entry. Returns false if that needs further steps, and so further calls. */
+    /** Adds what follows the last entry. Returns false if that needs further steps, and so further calls. */
     boolean end(RangeEntries entries);
 
     /** Writes as much of it as fits; returns true if that is all. */

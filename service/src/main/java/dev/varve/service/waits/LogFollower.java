@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  */
 final class LogFollower implements AutoCloseable {
 
-    /** How long the node may be without a leader before the listener is told. */
+    /** How long the node may be without a leader before the listener is notified. */
     static final long SILENCE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
 
     private static final Logger logger = LoggerFactory.getLogger(LogFollower.class);

@@ -49,7 +49,7 @@ class WaitsTest {
     private Waiters waiters;
     private Channels channels;
 
-    /** Records what a waiter or a subscriber is told. */
+    /** Records what a waiter or a subscriber receives. */
     private static final class Client implements Waiter, Subscriber, Channels.Confirmations {
         private final BlockingQueue<String> events = new LinkedBlockingQueue<>();
 
