@@ -160,6 +160,7 @@ public final class BackupCreation {
             }
             missing = missing(repository, description, Set.of());
             if (!missing.isEmpty()) {
+                lock.keep(); // If the lock is lost, a prune has deleted the object, and that is the cause to name.
                 throw new IOException("The object " + missing.getFirst().object()
                         + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
                         + " of the repository, and repeat the backup.");

@@ -21,6 +21,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -166,6 +167,20 @@ class BackupCreationTest {
         assertThatThrownBy(() -> scene.create(losing, scene.node))
                 .hasMessageContaining("was deleted during the backup");
         assertThat(scene.objects("backups/")).isEmpty();
+    }
+
+    @Test
+    void aBackupThatStallsWhileAPruneDeletesItsFileNamesTheLostLock() throws IOException {
+        AtomicBoolean stalled = new AtomicBoolean();
+        Repository stalling = scene.repository.watchedBy(call -> {
+            if (call.startsWith("done files/")) {
+                scene.repository.delete(call.substring("done ".length()));
+                stalled.set(true);
+            } else if (call.startsWith("list files") && stalled.getAndSet(false)) {
+                scene.clock.advance(Duration.ofMinutes(11));
+            }
+        });
+        assertThatThrownBy(() -> scene.create(stalling, scene.node)).hasMessageContaining("could not rewrite its lock");
     }
 
     @Test
