@@ -43,7 +43,7 @@ record EndKeys(List<byte[]> rows, boolean waits) implements Operation {
             } else if (isOwn || (stored != null && stored.isCold())) {
                 staying++;
             } else {
-                keys.deleteRow(row);
+                keys.deadlines().deleteRow(row);
             }
         }
         return Result.of(staying);

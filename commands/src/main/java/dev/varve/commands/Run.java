@@ -270,7 +270,7 @@ final class Run {
     }
 
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {
-        boolean changesNothing = changes.isEmpty() && !view.changesRows();
+        boolean changesNothing = changes.isEmpty() && !view.deadlines().deletesRows();
         RequestRecord row = row(results, changesNothing);
         long computedBytes =
                 Math.max(0, view.writtenBytes() - pending.sizeBytes) + (row == null ? 0 : row.value().length);
@@ -282,7 +282,9 @@ final class Run {
             return;
         }
         PreparedWrite write = pending.prepare(
-                proposer, view.logged(changes), frames -> view.addRows(row == null ? frames : row.addTo(frames)));
+                proposer,
+                view.logged(changes),
+                frames -> view.deadlines().addTo(row == null ? frames : row.addTo(frames)));
         effects = new Effects(
                 changes,
                 view.changedRows(),
@@ -291,8 +293,8 @@ final class Run {
                 write,
                 results,
                 null,
-                view.earliestMicros(),
-                view.expired());
+                view.deadlines().earliestMicros(),
+                view.deadlines().expired());
     }
 
     private static StoreException failure(Operation operation, Result.Failure failure) {

@@ -19,9 +19,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.FrameEncoder;
-import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -50,8 +47,6 @@ final class WriteView implements KeyView {
     /** The operations may keep so many times that limit in memory: the largest value, and a reply that has it. */
     private static final long HELD_WRITES_MAX = 2;
 
-    private static final byte[] NOTHING = {};
-
     private final PriorState prior;
     private final StateReader state;
     private final Sender sender;
@@ -65,19 +60,13 @@ final class WriteView implements KeyView {
     private @Nullable DeadRows deadRows;
     private List<KeyRange> deletedRanges = List.of();
     private List<Message> messages = List.of();
-    private final List<byte[]> expiredRows = new ArrayList<>(0);
-    private final List<byte[]> oldRows = new ArrayList<>(0);
-    private final List<byte[]> newRows = new ArrayList<>(0);
-    private long earliestMicros = Long.MAX_VALUE;
+    private final DeadlineFrames deadlines = new DeadlineFrames();
 
     /** The size of the values, rows and messages that the operations have set, and not replaced or deleted since. */
     private long writtenBytes;
 
     /** The memory that the operations {@linkplain #hold keep} themselves. */
     private long heldBytes;
-
-    /** The bytes that expired keys and their deadline rows take in the write. */
-    private long expiredBytes;
 
     private long copiedBytes;
     private int scannedKeys;
@@ -502,8 +491,7 @@ final class WriteView implements KeyView {
 
     /** Deletes a key whose deadline has passed, and its rows. The command must change no key in another way. */
     void expire(byte[] key, Stored stored) {
-        expiredRows.add(DeadlineRow.of(stored.deadlineMicros(), key));
-        expiredBytes += 2L * (StoreOptions.CHANGE_BYTES + Long.BYTES + key.length);
+        deadlines.expire(key, stored.deadlineMicros());
         try {
             if (stored.isHead() && stored.value() != null) {
                 deadRows().add(key, Head.decode(stored.value()));
@@ -515,7 +503,7 @@ final class WriteView implements KeyView {
 
     /** Returns whether the write has half the size that it may have. */
     boolean isHalfFull() {
-        return expiredBytes + writtenBytes() > state.batchBytesMax() / 2;
+        return deadlines.expiredBytes() + writtenBytes() > state.batchBytesMax() / 2;
     }
 
     /** Deletes the rows of a generation that no head has. */
@@ -523,9 +511,8 @@ final class WriteView implements KeyView {
         deadRows().add(generation);
     }
 
-    /** Deletes a deadline row that no key needs. */
-    void deleteRow(byte[] row) {
-        oldRows.add(row);
+    DeadlineFrames deadlines() {
+        return deadlines;
     }
 
     // ---- For the run ----
@@ -543,7 +530,7 @@ final class WriteView implements KeyView {
     /** Adds the changes to a batch, as later commands must see them. Called once, after the last operation. */
     void addTo(WriteBatch batch) {
         deletedRanges.forEach(batch::deleteRange);
-        expiredRows.forEach(row -> batch.delete(DeadlineRow.key(row)));
+        deadlines.addTo(batch);
         if (deadRows != null) {
             deadRows.addTo(batch);
         }
@@ -570,9 +557,9 @@ final class WriteView implements KeyView {
         return putsHead && removes && messages.isEmpty();
     }
 
-    /** Returns the changes for the log. The frames of expired keys have a form of their own; see {@link #addRows}. */
+    /** Returns the changes for the log. {@link DeadlineFrames} has those of expired keys. */
     WriteBatch logged(WriteBatch batch) {
-        if (expiredRows.isEmpty()) {
+        if (deadlines.expired() == 0) {
             return batch;
         }
         WriteBatch rows = new WriteBatch();
@@ -609,42 +596,6 @@ final class WriteView implements KeyView {
         } else {
             batch.put(key, now.bytes(), deadline);
         }
-        if (deadline != change.formerMicros && change.formerMicros != 0) {
-            oldRows.add(DeadlineRow.of(change.formerMicros, key));
-        }
-        if (deadline != change.formerMicros && deadline != 0) {
-            newRows.add(DeadlineRow.of(deadline, key));
-            earliestMicros = Math.min(earliestMicros, KeyExpiry.due(deadline));
-        }
-    }
-
-    /** Returns whether the write has deadline rows, also if it changes no key. */
-    boolean changesRows() {
-        return !oldRows.isEmpty();
-    }
-
-    /** Returns how many keys have expired. {@link #addRows} has their frames, which have a form of their own. */
-    int expired() {
-        return expiredRows.size();
-    }
-
-    /** Returns the earliest deadline that has a new row, or the largest number. */
-    long earliestMicros() {
-        return earliestMicros;
-    }
-
-    /** Adds the frames of the expired keys and of the deadline rows. */
-    FrameEncoder addRows(FrameEncoder frames) {
-        for (byte[] row : expiredRows) {
-            add(frames, FrameKind.DELETE, Frames.USER, DeadlineRow.key(row), DeadlineRow.deadlineMicros(row));
-        }
-        expiredRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
-        oldRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
-        newRows.forEach(row -> add(frames, FrameKind.PUT, Frames.SYSTEM, row, 0));
-        return frames;
-    }
-
-    private static void add(FrameEncoder frames, byte kind, int keyspace, byte[] key, long deadlineMicros) {
-        frames.add(kind, frames.frames() == 0, keyspace, key, NOTHING, deadlineMicros);
+        deadlines.move(key, change.formerMicros, deadline);
     }
 }

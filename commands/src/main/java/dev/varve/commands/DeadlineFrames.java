@@ -1,0 +1,83 @@
+package dev.varve.commands;
+
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The {@linkplain DeadlineRow deadline rows} that one write adds and deletes, and the keys that it lets expire. */
+final class DeadlineFrames {
+
+    private static final byte[] NOTHING = {};
+
+    private final List<byte[]> expiredRows = new ArrayList<>(0);
+    private final List<byte[]> oldRows = new ArrayList<>(0);
+    private final List<byte[]> newRows = new ArrayList<>(0);
+    private long earliestMicros = Long.MAX_VALUE;
+    private long expiredBytes;
+
+    /** Gives a key another deadline. 0 stands for none. */
+    void move(byte[] key, long formerMicros, long deadlineMicros) {
+        if (deadlineMicros != formerMicros && formerMicros != 0) {
+            oldRows.add(DeadlineRow.of(formerMicros, key));
+        }
+        if (deadlineMicros != formerMicros && deadlineMicros != 0) {
+            newRows.add(DeadlineRow.of(deadlineMicros, key));
+            earliestMicros = Math.min(earliestMicros, KeyExpiry.due(deadlineMicros));
+        }
+    }
+
+    /** Deletes a key whose deadline has passed, and its deadline row. */
+    void expire(byte[] key, long deadlineMicros) {
+        expiredRows.add(DeadlineRow.of(deadlineMicros, key));
+        expiredBytes += 2L * (StoreOptions.CHANGE_BYTES + Long.BYTES + key.length);
+    }
+
+    /** Deletes a deadline row that no key needs. */
+    void deleteRow(byte[] row) {
+        oldRows.add(row);
+    }
+
+    /** Returns whether the write deletes rows of keys that do not expire. It may then change no key. */
+    boolean deletesRows() {
+        return !oldRows.isEmpty();
+    }
+
+    /** Returns how many keys expire. */
+    int expired() {
+        return expiredRows.size();
+    }
+
+    /** Returns the bytes that these keys and their rows take in the write. */
+    long expiredBytes() {
+        return expiredBytes;
+    }
+
+    /** Returns the earliest deadline that has a new row, or the largest number. */
+    long earliestMicros() {
+        return earliestMicros;
+    }
+
+    /** Adds the deletes of the expired keys to a batch, as later commands must see them. */
+    void addTo(WriteBatch batch) {
+        expiredRows.forEach(row -> batch.delete(DeadlineRow.key(row)));
+    }
+
+    /** Adds the frames for the log. The delete of an expired key has a form of its own: it names the deadline. */
+    FrameEncoder addTo(FrameEncoder frames) {
+        for (byte[] row : expiredRows) {
+            add(frames, FrameKind.DELETE, Frames.USER, DeadlineRow.key(row), DeadlineRow.deadlineMicros(row));
+        }
+        expiredRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
+        oldRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
+        newRows.forEach(row -> add(frames, FrameKind.PUT, Frames.SYSTEM, row, 0));
+        return frames;
+    }
+
+    private static void add(FrameEncoder frames, byte kind, int keyspace, byte[] key, long deadlineMicros) {
+        frames.add(kind, frames.frames() == 0, keyspace, key, NOTHING, deadlineMicros);
+    }
+}
