@@ -22,6 +22,8 @@ public final class StringCommands {
     /** The latest present, in the year 2109. */
     private static final long NOW_MILLIS_MAX = 1L << 42;
 
+    private static final List<String> TIME_OPTIONS = List.of("EX", "PX", "EXAT", "PXAT");
+
     private StringCommands() {}
 
     static Family family() {
@@ -152,7 +154,7 @@ public final class StringCommands {
                 expected = arguments.bytes(++i);
             } else if (arguments.is(i, "KEEPTTL") && time == 0) {
                 keepsTime = true;
-            } else if (time == 0 && !keepsTime && hasValue && isTime(arguments, i)) {
+            } else if (!keepsTime && isTime(arguments, i, time)) {
                 time = i++;
             } else {
                 throw CommandException.syntax();
@@ -164,11 +166,18 @@ public final class StringCommands {
                 returnsOld ? StringCommands::value : StringCommands::okOrNil);
     }
 
-    private static boolean isTime(Arguments arguments, int index) {
-        return arguments.is(index, "EX")
-                || arguments.is(index, "PX")
-                || arguments.is(index, "EXAT")
-                || arguments.is(index, "PXAT");
+    /**
+     * Returns whether an option gives a time. It may repeat an earlier option, and then replaces it.
+     *
+     * @param earlier the index of an earlier option with a time; 0 for none
+     */
+    private static boolean isTime(Arguments arguments, int index, int earlier) {
+        for (String option : TIME_OPTIONS) {
+            if (arguments.is(index, option)) {
+                return index + 1 < arguments.size() && (earlier == 0 || arguments.is(earlier, option));
+            }
+        }
+        return false;
     }
 
     /** Returns the expiry that an option and the number behind it stand for. */
@@ -236,25 +245,32 @@ public final class StringCommands {
     /** {@code GETEX key [EX | PX | EXAT | PXAT time | PERSIST]}. */
     private static Plan getex(Arguments arguments) {
         Operation get = new Operation.Get(arguments.key(1));
-        Expiry expiry;
-        if (arguments.size() == 2) {
-            return Plan.of(get, StringCommands::value);
-        } else if (arguments.size() == 3 && arguments.is(2, "PERSIST")) {
-            expiry = Expiry.NEVER;
-        } else if (arguments.size() == 4 && isTime(arguments, 2)) {
-            try {
-                expiry = expiry(arguments, 2, "getex");
-            } catch (CommandException e) { // Redis reads the key first.
-                return Plan.of(get, (result, out) -> {
-                    if (result.value() == null) {
-                        out.nil();
-                    } else {
-                        out.error(e.reply());
-                    }
-                });
+        int time = 0;
+        boolean persists = false;
+        for (int i = 2; i < arguments.size(); i++) {
+            if (time == 0 && arguments.is(i, "PERSIST")) {
+                persists = true;
+            } else if (!persists && isTime(arguments, i, time)) {
+                time = i++;
+            } else {
+                throw CommandException.syntax();
             }
-        } else {
-            throw CommandException.syntax();
+        }
+        if (time == 0 && !persists) {
+            return Plan.of(get, StringCommands::value);
+        }
+        Expiry expiry;
+        try {
+            expiry = persists ? Expiry.NEVER : expiry(arguments, time, "getex");
+        } catch (CommandException e) {
+            // Redis reads the key first.
+            return Plan.of(get, (result, out) -> {
+                if (result.value() == null) {
+                    out.nil();
+                } else {
+                    out.error(e.reply());
+                }
+            });
         }
         Operation expire = new Operation.Expire(arguments.key(1), expiry, Operation.Expire.Deadlines.ALWAYS, null);
         return new Plan(

@@ -96,10 +96,10 @@ final class RandomCommands {
             "SET k v NX|SET k v XX|SET k v GET|SET k v NX GET|SET k v XX GET|SET k v NX XX|SET k v FOO",
             "SET k v EX s|SET k v PX m|SET k v EXAT S|SET k v PXAT M|SET k v KEEPTTL|SET k v XX GET PX m",
             "SET k v EX 0|SET k v PX -1|SET k v EXAT z|SET k v PXAT z|SET k v EX x|SET k v EX|SET k v KEEPTTL EX s",
-            "SET k v EX s PX m|SET k v GET GET KEEPTTL|SET k v PERSIST",
+            "SET k v EX s PX m|SET k v GET GET KEEPTTL|SET k v PERSIST|SET k v EX x EX s",
             "SETNX k v|SETEX k s v|SETEX k z v|PSETEX k m v|PSETEX k z v|GETSET k v|GETDEL k",
             "GETEX k|GETEX k PERSIST|GETEX k EX s|GETEX k PX m|GETEX k EXAT S|GETEX k PXAT M|GETEX k FOO",
-            "GETEX k EX z|GETEX k PXAT z|GETEX k EX s PERSIST|GETEX k KEEPTTL",
+            "GETEX k EX z|GETEX k PXAT z|GETEX k EX s PERSIST|GETEX k KEEPTTL|GETEX k PX x PX m|GETEX k EX",
             "MGET k k k|MGET k|MSET k v k v|MSET k b|MSET k v k|MSETNX k v k v|MSETNX k v|MSETNX k v k",
             "APPEND k v|APPEND k b|STRLEN k|GETRANGE k i i|GETRANGE k x 1|SETRANGE k i v|SETRANGE k 300 b",
             // Numbers

@@ -41,6 +41,8 @@ class RepliesTest {
             SET k a | SET k b IFEQ x = $-1 | SET k b IFEQ a = +OK | GET k = $1 b
             SET k a EX 100 | SET k b | TTL k = :-1
             SET k a EX 100 | SET k b KEEPTTL | TTL k = :100
+            SET k a EX 5 EX 100 = +OK | TTL k = :100 | SET k a EX 5 PX 100 = -ERR syntax error
+            SET k a | GETEX k EX 5 EX 100 = $1 a | TTL k = :100 | GETEX k PERSIST PERSIST = $1 a | TTL k = :-1
             SET k 1 EX 100 | INCR k = :2 | APPEND k 0 = :2 | SETRANGE k 0 3 = :2 | GET k = $2 30 | TTL k = :100
             SET k 5 PX 1 | AWAIT k | INCR k = :1
             SET k x | INCR k = -ERR value is not an integer or out of range
