@@ -73,11 +73,19 @@ final class BlockedClient implements Waiter {
         }
         connection.reader().releaseLease(); // The wait counts the arguments from now on.
         connection.setBlocked(this);
+        countKeys(1);
         if (demand.timeoutMillis() > 0) {
             timer = connection
                     .loop()
                     .eventLoop()
                     .schedule(() -> connection.guard(this::expire), demand.timeoutMillis(), TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void countKeys(int change) {
+        connection.server().blockingKeys().add(demand.keys(), change);
+        if (command.name().equals("xreadgroup")) {
+            connection.server().keysOfBlockedGroups().add(demand.keys(), change);
         }
     }
 
@@ -207,6 +215,7 @@ final class BlockedClient implements Waiter {
     void end() {
         if (!ended && wait != null) {
             connection.setBlocked(null);
+            countKeys(-1);
             wait.end();
         }
         ended = true;

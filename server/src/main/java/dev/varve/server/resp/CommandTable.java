@@ -54,7 +54,7 @@ final class CommandTable {
                         Plan.reply(connection.server().sentinel().answer(arguments)));
 
         add(RespCommand.of(
-                "info -1 0 0 0 slow,dangerous loading,stale", ServerCommands::info, ServerCommands::infoInTransaction));
+                "info -1 0 0 0 slow,dangerous loading,stale", ServerInfo::info, ServerInfo::infoInTransaction));
         fixed("time 1 0 0 0 fast loading,stale,fast", GeneralCommands::time);
         plan("role 1 0 0 0 admin,fast,dangerous noscript,loading,stale,fast", ServerCommands::role);
         add(RespCommand.of(

@@ -303,7 +303,9 @@ final class RespConnection extends Connection {
     /** Sends the reply to a read, which is the only command that is not answered. */
     void send(Request request, int expectedBytes, Consumer<RespWriter> reply) {
         if (!request.silent()) {
-            reply.accept(writer(request.version3(), expectedBytes));
+            RespWriter writer = writer(request.version3(), expectedBytes);
+            reply.accept(writer);
+            server.commandCounts().answered(request, writer.writtenError(), loop().now());
         }
         backlog.keepLease();
         writeLarge();
@@ -396,6 +398,7 @@ final class RespConnection extends Connection {
         } else {
             writer.error(Errors.text(problem));
         }
+        server.commandCounts().answered(reply.request(), writer.writtenError(), loop().now());
         writeLarge();
     }
 

@@ -47,6 +47,10 @@ final class RespServer extends PortContext {
     private final long startSeconds;
     private final InstantSource wallClock;
     private final AtomicLong connections = new AtomicLong();
+    private final AtomicLong peakBytes = new AtomicLong();
+    private final CommandCounts commandCounts = new CommandCounts();
+    private final BlockingKeys blockingKeys = new BlockingKeys();
+    private final BlockingKeys keysOfBlockedGroups = new BlockingKeys();
     private final RandomGenerator random;
 
     private volatile int port;
@@ -170,6 +174,26 @@ final class RespServer extends PortContext {
 
     void resetCounts() {
         atReset = totals();
+        commandCounts.reset();
+        peakBytes.set(0);
+    }
+
+    CommandCounts commandCounts() {
+        return commandCounts;
+    }
+
+    BlockingKeys blockingKeys() {
+        return blockingKeys;
+    }
+
+    /** The keys that {@code XREADGROUP} waits for. Only their waits end if the key is deleted. */
+    BlockingKeys keysOfBlockedGroups() {
+        return keysOfBlockedGroups;
+    }
+
+    /** Notes how much memory is in use, and returns the most that was noted. */
+    long peakBytes(long usedBytes) {
+        return peakBytes.accumulateAndGet(usedBytes, Math::max);
     }
 
     private Counts totals() {

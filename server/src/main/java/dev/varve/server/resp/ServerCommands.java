@@ -4,16 +4,12 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -22,104 +18,6 @@ import org.jspecify.annotations.Nullable;
 final class ServerCommands {
 
     private ServerCommands() {}
-
-    // ---- INFO ----
-
-    static void info(RespConnection connection, Request request, Arguments arguments) {
-        if (isAsked("Keyspace", arguments)) {
-            KeyspaceInfo.answer(connection, request, keyspace -> info(connection, arguments, keyspace));
-        } else {
-            connection.plans().run(request, info(connection, arguments, ""));
-        }
-    }
-
-    static Plan infoInTransaction(RespConnection connection, Arguments arguments) {
-        return info(connection, arguments, KeyspaceInfo.ofStore(connection));
-    }
-
-    private static Plan info(RespConnection connection, Arguments arguments, String keyspace) {
-        Map<String, String> sections = sections(connection);
-        sections.put("Keyspace", keyspace);
-        StringBuilder text = new StringBuilder();
-        sections.forEach((name, lines) -> {
-            if (isAsked(name, arguments)) {
-                text.append(text.isEmpty() ? "# " : "\r\n# ")
-                        .append(name)
-                        .append("\r\n")
-                        .append(lines);
-            }
-        });
-        return Plan.reply(out -> out.verbatim(text.toString()));
-    }
-
-    private static boolean isAsked(String section, Arguments arguments) {
-        boolean asked = arguments.size() == 1;
-        for (int i = 1; i < arguments.size(); i++) {
-            asked |= arguments.is(i, section.toUpperCase(Locale.ROOT))
-                    || arguments.is(i, "ALL")
-                    || arguments.is(i, "DEFAULT")
-                    || arguments.is(i, "EVERYTHING");
-        }
-        return asked;
-    }
-
-    private static Map<String, String> sections(RespConnection connection) {
-        RespServer server = connection.server();
-        Caller caller = connection.login().caller();
-        Map<String, String> sections = new LinkedHashMap<>();
-        // What clients need to connect.
-        sections.put(
-                "Server",
-                lines(
-                        "redis_version:" + GeneralCommands.REDIS_VERSION,
-                        "redis_mode:standalone",
-                        "tcp_port:" + server.port()));
-        sections.put("Clients", "");
-        sections.put("Memory", lines("maxmemory:0", "maxmemory_policy:noeviction"));
-        sections.put("Persistence", lines("loading:0", "aof_enabled:1"));
-        sections.put("Stats", "");
-        // Redisson waits for as many replicas as it finds here.
-        sections.put("Replication", lines("role:master", "connected_slaves:" + server.majorityOthers()));
-        sections.put("Cluster", lines("cluster_enabled:0"));
-        if (caller.has(Permission.MONITOR)) {
-            figures(connection).forEach((name, lines) -> sections.merge(name, lines, String::concat));
-        }
-        return sections;
-    }
-
-    /** Returns the lines that need the right to monitor, by their sections. */
-    private static Map<String, String> figures(RespConnection connection) {
-        RespServer server = connection.server();
-        RespServer.Counts counts = server.counts();
-        Runtime memory = Runtime.getRuntime();
-        return Map.of(
-                "Server",
-                        lines(
-                                "varve_version:" + server.version(),
-                                "process_id:" + ProcessHandle.current().pid(),
-                                "uptime_in_seconds:" + server.uptimeSeconds(),
-                                "uptime_in_days:" + TimeUnit.SECONDS.toDays(server.uptimeSeconds())),
-                "Clients",
-                        lines(
-                                "connected_clients:"
-                                        + connection.loop().network().connections(),
-                                "blocked_clients:"
-                                        + server.services().waits().waiters().count()),
-                "Memory",
-                        lines(
-                                "used_memory:" + (memory.totalMemory() - memory.freeMemory()),
-                                "used_memory_scripts:" + server.scripts().cachedBytes(),
-                                "number_of_cached_scripts:" + server.scripts().cachedScripts()),
-                "Stats",
-                        lines(
-                                "total_connections_received:" + counts.connections(),
-                                "total_commands_processed:" + counts.requests(),
-                                "expired_keys:" + counts.expiredKeys()));
-    }
-
-    private static String lines(String... lines) {
-        return String.join("\r\n", lines) + "\r\n";
-    }
 
     // ---- COMMAND ----
 

@@ -91,10 +91,4 @@ class ClientsTest extends WaitingFixture {
                 .isEqualTo("*4 busy-reply-threshold 70 set-max-intset-entries 3");
         assertThat(call(other, "CONFIG SET lua-time-limit soon")).contains("couldn't be parsed into an integer");
     }
-
-    @Test
-    void resetstatStartsTheCountsAgain() throws Exception {
-        assertThat(call(other, "CONFIG RESETSTAT")).isEqualTo("+OK");
-        assertThat(call(connect(), "INFO stats")).contains("total_connections_received:1\r\n");
-    }
 }
