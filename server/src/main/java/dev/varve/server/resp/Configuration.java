@@ -38,17 +38,15 @@ final class Configuration {
     private final Map<String, Setting> settings = new TreeMap<>();
 
     Configuration(RespOptions options, Scripts scripts) {
-        settings.put("save", new Setting(() -> "", schedule -> {
-            if (!schedule.isEmpty()) {
-                throw unchangeable("save");
-            }
-            return () -> {};
+        settings.put("appendonly", new Setting(() -> "yes", wanted -> {
+            throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
-        fixed("appendonly", "yes");
         fixed("appendfsync", "always");
+        fixed("cluster-enabled", "no");
         fixed("databases", Integer.toString(options.databases()));
         fixed("maxmemory", "0");
         fixed("maxmemory-policy", "noeviction");
+        fixed("save", "");
         fixed("timeout", "0");
         settings.put("notify-keyspace-events", new Setting(() -> ChannelCommands.KEYSPACE_EVENTS, letters -> {
             ChannelCommands.checkKeyspaceEvents(letters);
@@ -63,9 +61,13 @@ final class Configuration {
         }
     }
 
+    /** Adds a setting that accepts only the value that it has. */
     private void fixed(String name, String value) {
         settings.put(name, new Setting(() -> value, wanted -> {
-            throw unchangeable(name);
+            if (!wanted.equalsIgnoreCase(value)) {
+                throw unchangeable(name);
+            }
+            return () -> {};
         }));
     }
 
@@ -73,11 +75,17 @@ final class Configuration {
         settings.put(name, new Setting(() -> Long.toString(value.getAsLong()), text -> {
             Long number = Numbers.parse(text.getBytes(StandardCharsets.ISO_8859_1));
             if (number == null) {
-                throw new CommandException("ERR CONFIG SET failed (possibly related to argument '" + name
-                        + "') - argument couldn't be parsed into an integer");
+                throw invalid(name, "couldn't be parsed into an integer");
+            } else if (number < 0 && !name.startsWith("list-max-")) { // There, a negative number stands for a size.
+                throw invalid(name, "must be between 0 and " + Long.MAX_VALUE + " inclusive");
             }
             return () -> change.accept(number);
         }));
+    }
+
+    private static CommandException invalid(String name, String reason) {
+        return new CommandException(
+                "ERR CONFIG SET failed (possibly related to argument '" + name + "') - argument " + reason);
     }
 
     private static CommandException unchangeable(String name) {
@@ -122,7 +130,7 @@ final class Configuration {
     /** Changes all settings that a command names, or none. */
     private void set(Arguments arguments) {
         if (arguments.size() % 2 != 0) {
-            throw CommandException.arity("config|set");
+            throw CommandException.syntax();
         }
         List<Runnable> changes = new ArrayList<>();
         for (int i = 2; i < arguments.size(); i += 2) {

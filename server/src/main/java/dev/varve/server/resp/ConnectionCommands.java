@@ -52,19 +52,27 @@ final class ConnectionCommands {
         if (arguments.size() > 1) {
             version3 = version(arguments) == 3;
         }
+        String secret = null;
+        String name = null;
         for (int i = 2; i < arguments.size(); i++) {
             int more = arguments.size() - 1 - i;
             if (arguments.is(i, "AUTH") && more >= 2) {
-                login(connection, arguments.text(i + 2));
+                secret = arguments.text(i + 2);
                 i += 2;
             } else if (arguments.is(i, "SETNAME") && more >= 1) {
-                session.setName(arguments.kept(++i));
+                name = Session.checkedName(arguments.kept(++i));
             } else {
                 throw new CommandException("ERR Syntax error in HELLO option '" + arguments.shown(i) + "'");
             }
         }
+        if (secret != null) {
+            login(connection, secret);
+        }
         if (connection.login().isStranger()) {
             throw CommandException.unauthenticated(NOT_LOGGED_IN);
+        }
+        if (name != null) {
+            session.setName(name);
         }
         session.setVersion3(version3);
         boolean version = version3;
@@ -185,7 +193,9 @@ final class ConnectionCommands {
         } else if (arguments.is(2, "OFF")) {
             session.setReplies(Session.Replies.NONE);
         } else if (arguments.is(2, "SKIP")) {
-            session.setReplies(Session.Replies.SKIP_NEXT);
+            if (session.replies() != Session.Replies.NONE) {
+                session.setReplies(Session.Replies.SKIP_NEXT);
+            }
         } else {
             throw CommandException.syntax();
         }

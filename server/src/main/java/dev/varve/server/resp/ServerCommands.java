@@ -62,7 +62,7 @@ final class ServerCommands {
         out.array(commands.size());
         for (RespCommand command : commands) {
             if (command == null) {
-                out.nilArray();
+                out.nil();
                 continue;
             }
             out.array(10);

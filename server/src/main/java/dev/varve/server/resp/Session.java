@@ -87,10 +87,14 @@ final class Session {
         return name;
     }
 
-    /** @throws CommandException if the name has spaces or other characters that would break lists of clients */
     void setName(String newName) {
-        requirePlain(newName, "Client names cannot contain spaces, newlines or special characters.");
-        name = newName;
+        name = checkedName(newName);
+    }
+
+    /** @throws CommandException if the name has spaces or other characters that would break lists of clients */
+    static String checkedName(String name) {
+        requirePlain(name, "Client names cannot contain spaces, newlines or special characters.");
+        return name;
     }
 
     String libraryName() {

@@ -81,6 +81,12 @@ class ClientsTest extends WaitingFixture {
     }
 
     @Test
+    void skippingAReplyDoesNotTurnRepliesOn() throws Exception {
+        send(other, "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "ECHO a", "ECHO b", "CLIENT REPLY ON");
+        assertThat(next(other)).isEqualTo("+OK");
+    }
+
+    @Test
     void configChangesAllSettingsOrNone() throws Exception {
         assertThat(call(other, "CONFIG SET lua-time-limit 70 appendonly no"))
                 .startsWith("-ERR CONFIG SET cannot change 'appendonly'");

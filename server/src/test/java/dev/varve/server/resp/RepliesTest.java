@@ -73,6 +73,10 @@ class RepliesTest {
             READONLY = +OK | GET none = $-1 | READWRITE = +OK
             SELECT 0 = +OK | SELECT 16 = -ERR DB index is out of range
             CONFIG GET save = *2 $4 save $0 | CONFIG GET appendo* = *2 $10 appendonly $3 yes
+            CONFIG SET maxmemory-policy noeviction timeout 0 = +OK | CONFIG SET timeout 5 = -ERR CONFIG SET cannot...
+            CONFIG SET lua-time-limit -1 = -ERR CONFIG SET failed... | CONFIG SET list-max-listpack-size -2 = +OK
+            CONFIG SET timeout 0 save = -ERR syntax error | CONFIG GET cluster-e* = *2 $15 cluster-enabled $2 no
+            CLIENT SETNAME a | HELLO 2 SETNAME b NONE = -ERR Syntax error... | CLIENT GETNAME = $1 a
             ROLE = *3 $6 master... | TYPE none = +none | OBJECT ENCODING none = $-1
             EVALSHA 0123456789012345678901234567890123456789 1 k v = -NOSCRIPT No matching script. Please use EVAL.
             """;
@@ -85,7 +89,7 @@ class RepliesTest {
             HELLO 3 = %7... | GET none = _ | KEYS none = *0 | CONFIG GET none = %0 | MGET none = *1 _
             LPISH queue job = -ERR unknown command 'LPISH', with args beginning with: 'queue' 'job'
             COMMAND INFO get none = *2 *10 $3 get :2 *2 +readonly +fast :1 :1 :1...
-            COMMAND INFO none = *1 *-1 | COMMAND DOCS get = *0
+            COMMAND INFO none = *1 $-1 | COMMAND DOCS get = *0
             CONFIG SET notify-keyspace-events Ex = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $4 gxKE
             CLIENT TRACKING ON = -ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
