@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
@@ -21,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,15 +35,16 @@ import org.jspecify.annotations.Nullable;
  * {@linkplain EncodedOperation#needsName needs a name}. Otherwise, or at its deadline, the outcome is reported as
  * unknown.
  *
- * <p>Waiting commands are in order of arrival. Later commands queue behind them.
+ * <p>Waiting commands are in order of arrival. Later commands queue behind them. While a slow script holds up the
+ * forwarded commands, commands on other keys may {@linkplain Overtaking overtake}, as they do on the leader.
  *
  * <p>Thread-safe.
  */
 public final class CommandRouter {
 
     /**
-     * Maximum number of commands forwarded and not yet answered. A link carries more, so Raft's own calls always find
-     * room.
+     * Maximum number of commands forwarded and not yet answered, besides those in spare places. A link carries more, so
+     * Raft's own calls always find room.
      */
     private static final int FORWARDED_MAX = 512;
 
@@ -89,6 +92,14 @@ public final class CommandRouter {
 
     @GuardedBy("lock")
     private long forwardedBytes;
+
+    /** The forwarded commands that have overtaken others. They do not count among {@link #forwarded}. */
+    @GuardedBy("lock")
+    private final List<Routed> inSparePlaces = new ArrayList<>();
+
+    /** Null unless a slow script holds up the forwarded commands. */
+    @GuardedBy("lock")
+    private @Nullable Overtaking overtaking;
 
     @GuardedBy("lock")
     private boolean retryDue;
@@ -161,6 +172,7 @@ public final class CommandRouter {
         /** Position in the order of arrival; 0 until the command waits for the first time. */
         private long arrival;
 
+        private long forwardedNanos;
         private ForwardingSlots.@Nullable Slot slot;
 
         /** Why the command may already have been applied, or null if it certainly was not. */
@@ -298,7 +310,7 @@ public final class CommandRouter {
         List<Routed> lost = new ArrayList<>();
         lock.lock();
         try {
-            forwarded.stream()
+            Stream.concat(forwarded.stream(), inSparePlaces.stream())
                     .filter(routed -> leaderBefore.equals(routed.target))
                     .forEach(lost::add);
         } finally {
@@ -331,6 +343,7 @@ public final class CommandRouter {
             stopping = closed;
             if (!stopping) {
                 enqueue(routed);
+                overtaking = null; // It has not seen this command.
                 refusing |= isRefusal(routed);
                 retryLater();
             }
@@ -368,11 +381,27 @@ public final class CommandRouter {
             } else {
                 refusing = false;
             }
+            overtaking = newOvertaking();
         } finally {
             lock.unlock();
         }
         failExpired();
         route();
+    }
+
+    /** Begins a pass if commands wait for a place, and a forwarded script has had no answer for a while. */
+    @GuardedBy("lock")
+    private @Nullable Overtaking newOvertaking() {
+        long slowSince = ticker.nanos() - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
+        if (waiting.isEmpty()
+                || forwarded.stream()
+                        .noneMatch(routed ->
+                                slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command))) {
+            return null;
+        }
+        Overtaking pass = new Overtaking();
+        forwarded.forEach(routed -> pass.holdKeysOf(routed.command));
+        return pass;
     }
 
     /** Sends the waiting commands to the leader, as long as there is one and it accepts more. */
@@ -409,6 +438,9 @@ public final class CommandRouter {
                 Routed next = waiting.isEmpty() ? null : waiting.firstEntry().getValue();
                 if (next == null || refusing || (!here && (leader == null || isFull(next))) || !hasName(next, here)) {
                     if (next != null) {
+                        if (!here && !refusing && leader != null) {
+                            overtake(leader);
+                        }
                         retryLater();
                     }
                     routing = false;
@@ -420,14 +452,34 @@ public final class CommandRouter {
                     next.target = null;
                     return next;
                 }
-                next.target = leader;
                 forwarded.add(next);
                 forwardedBytes += next.sizeBytes;
                 send(leader, next);
-                parked.decrementAndGet();
             }
         } finally {
             lock.unlock();
+        }
+    }
+
+    /** Forwards the waiting commands that may take a spare place. */
+    @GuardedBy("lock")
+    private void overtake(String leader) {
+        while (overtaking != null && !overtaking.isOver() && inSparePlaces.size() < Overtaking.PLACES) {
+            Overtaking pass = overtaking;
+            Map.Entry<Long, Routed> entry = waiting.higherEntry(pass.position);
+            if (entry == null) {
+                return;
+            }
+            Routed next = entry.getValue();
+            pass.position = next.arrival;
+            if (pass.allows(next.command, next.sizeBytes, inSparePlaces.size()) && hasName(next, false)) {
+                waiting.remove(next.arrival);
+                waitingBytes -= next.sizeBytes;
+                inSparePlaces.add(next);
+                send(leader, next);
+            } else {
+                pass.holdKeysOf(next.command);
+            }
         }
     }
 
@@ -469,7 +521,9 @@ public final class CommandRouter {
 
     @GuardedBy("lock")
     private void send(@Nullable String leader, Routed next) {
-        long leftNanos = next.deadlineNanos - ticker.nanos();
+        next.target = leader;
+        next.forwardedNanos = ticker.nanos();
+        long leftNanos = next.deadlineNanos - next.forwardedNanos;
         if (next.command.has(EncodedOperation::isRepeatedUntilKnown)) {
             leftNanos = Math.min(leftNanos, REPETITION_NANOS);
         }
@@ -485,6 +539,7 @@ public final class CommandRouter {
                             e);
             ways.later(() -> next.answered(new Outcome.Failed(failure)), 0);
         }
+        parked.decrementAndGet();
     }
 
     private void failExpired() {
@@ -518,6 +573,8 @@ public final class CommandRouter {
             known = forwarded.remove(routed);
             if (known) {
                 forwardedBytes -= routed.sizeBytes;
+            } else {
+                known = inSparePlaces.remove(routed);
             }
             more = !waiting.isEmpty();
         } finally {

@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.Commands;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayList;
@@ -18,6 +21,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -336,6 +340,86 @@ class CommandRouterTest {
         public byte[] encode() {
             return new byte[0];
         }
+    }
+
+    private record Script(String key, long extraNanos) implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of(key.getBytes(UTF_8));
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(0);
+        }
+
+        @Override
+        public byte[] encode() {
+            return new byte[0];
+        }
+    }
+
+    private void submitScript(String key) {
+        submit(key, Commands.transact(100, new Script(key, 1)));
+    }
+
+    /** Lets a script and 511 commands on its key take all places. */
+    private void stall() {
+        leader = "n1";
+        submitScript("hot");
+        for (int i = 1; i < 512; i++) {
+            submit("hot");
+        }
+        sent.clear();
+    }
+
+    private void passTime() {
+        now += TimeUnit.MILLISECONDS.toNanos(20);
+        runDelayed();
+    }
+
+    @Test
+    void commandsOnOtherKeysOvertakeThoseBehindASlowScriptAndEachKeyKeepsItsOrder() {
+        stall();
+        submit("both", Commands.transact(100, new Script("linked", 0), new Script("hot", 0)));
+        submit("linked");
+        submit("large", Commands.put("large".getBytes(UTF_8), new byte[100_000]));
+        submit("large");
+        submit("a");
+        passTime();
+        submit("b");
+        submit("range", new Write().deleteRange(KeyRange.all()).command(Sender.ANONYMOUS));
+        submit("c");
+        passTime();
+        assertThat(sent).containsExactly("n1 a", "n1 b");
+
+        arrivals.subList(0, 4).stream().toList().forEach(each -> each.answered(new Outcome.Committed(1)));
+        assertThat(sent).containsExactly("n1 a", "n1 b", "n1 linked", "n1 linked", "n1 large", "n1 large");
+    }
+
+    @Test
+    void theSparePlacesAreBoundedAndScriptsGetHalfOfThem() {
+        stall();
+        IntStream.range(0, 200).forEach(i -> submitScript("script" + i));
+        IntStream.range(0, 200).forEach(i -> submit("plain" + i));
+        passTime();
+        assertThat(sent)
+                .hasSize(256)
+                .filteredOn(each -> each.contains("script"))
+                .hasSize(128);
+
+        arrivals.getLast().answered(new Outcome.Committed(1));
+        assertThat(sent).hasSize(257).endsWith("n1 plain128");
+    }
+
+    @Test
+    void withoutASlowScriptNoCommandOvertakes() {
+        leader = "n1";
+        IntStream.range(0, 513).forEach(i -> submit("k" + i));
+        passTime();
+
+        assertThat(sent).hasSize(512);
     }
 
     @Test
