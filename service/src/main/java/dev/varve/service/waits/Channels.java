@@ -130,7 +130,7 @@ public final class Channels implements AutoCloseable {
     private void deliver(Topic topic, Message message) {
         byte[] pattern = topic.isPattern() ? topic.bytes : null;
         long bytes = (long) topic.bytes.length + message.channel().length + message.payload().length;
-        for (Subscriber subscriber : topic.subscribers) {
+        for (Subscriber subscriber : topic.subscribers.keySet()) {
             deliveries.add(subscriber, bytes, () -> subscriber.receive(pattern, message));
         }
     }
@@ -153,17 +153,24 @@ public final class Channels implements AutoCloseable {
             this.subscriber = subscriber;
         }
 
+        /** Subscribes without the name of a user. All such patterns count as those of one user. */
+        public void add(SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
+            add("", kind, names, withinNanos, then);
+        }
+
         /**
          * Subscribes to all names or to none, once a leader has confirmed that this node is current. The caller has
          * checked the {@linkplain #requireRight rights}.
+         *
+         * @param user the name of the user against whose limit patterns count
          */
-        public void add(SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
+        public void add(String user, SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
             follower.whenCurrent(withinNanos, failure -> {
                 try {
                     if (failure != null) {
                         throw failure;
                     } else if (!closed) {
-                        subscribe(kind, names, then);
+                        subscribe(user, kind, names, then);
                     }
                 } catch (ServiceException e) {
                     deliveries.add(subscriber, 0, () -> then.failed(e));
@@ -171,19 +178,19 @@ public final class Channels implements AutoCloseable {
             });
         }
 
-        private void subscribe(SubscriptionKind kind, List<byte[]> names, Confirmations then) {
+        private void subscribe(String user, SubscriptionKind kind, List<byte[]> names, Confirmations then) {
             Map<String, Topic> held = of(kind);
             List<String> added = names.stream()
                     .map(Names::of)
                     .filter(name -> !held.containsKey(name))
                     .distinct()
                     .toList();
-            topics.requireRoom(kind, added);
+            topics.requireRoom(user, kind, added);
             memory.hold(added.stream().mapToLong(Subscriptions::bytes).sum());
             for (byte[] name : names) {
                 String text = Names.of(name);
                 if (!held.containsKey(text)) {
-                    Topic topic = topics.add(kind, text, subscriber);
+                    Topic topic = topics.add(user, kind, text, subscriber);
                     held.put(topic.name, topic);
                 }
                 confirm(name, held.size(), then);

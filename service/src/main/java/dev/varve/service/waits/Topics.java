@@ -5,10 +5,10 @@ import dev.varve.redis.Glob;
 import dev.varve.service.ServiceException;
 import java.util.Collection;
 import java.util.EnumMap;
-import java.util.LinkedHashSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -25,9 +25,9 @@ final class Topics implements Audience {
 
     /**
      * The limit for the sum of the patterns' weights. The time to match a channel is at most this sum times the length
-     * of the channel.
+     * of the channel. A user may take only as much as then remains free, so at most half.
      */
-    static final int WEIGHT_MAX = 32 << 10;
+    static final int WEIGHT_MAX = 64 << 10;
 
     /** So many comparisons of bytes count as one step of a command. */
     private static final int STEP_BYTES = 64;
@@ -36,7 +36,10 @@ final class Topics implements Audience {
     static final class Topic {
         final String name;
         final byte[] bytes;
-        final Set<Subscriber> subscribers = new LinkedHashSet<>(2);
+
+        /** Each with the user who has subscribed. */
+        final Map<Subscriber, String> subscribers = new LinkedHashMap<>(2);
+
         private final @Nullable Glob pattern;
         private volatile int count;
 
@@ -60,6 +63,16 @@ final class Topics implements Audience {
         }
     }
 
+    /** The different patterns of one user. */
+    private static final class Share {
+
+        /** The number of the user's subscriptions of each pattern. */
+        final Map<String, Integer> patterns = new HashMap<>();
+
+        int weight;
+    }
+
+    private final Map<String, Share> shares = new HashMap<>();
     private final Map<SubscriptionKind, Map<String, Topic>> byKind = new EnumMap<>(SubscriptionKind.class);
     private volatile int weight;
     private int notified;
@@ -86,26 +99,34 @@ final class Topics implements Audience {
     /**
      * Checks that subscriptions can be added.
      *
-     * @throws ServiceException if matching all patterns would take too long
+     * @throws ServiceException if the user would have too many patterns
      */
-    void requireRoom(SubscriptionKind kind, Collection<String> names) {
-        long sum = weight
-                + names.stream()
-                        .filter(name -> kind == SubscriptionKind.PATTERN && find(kind, name) == null)
-                        .mapToLong(name -> new Topic(kind, name).weight())
-                        .sum();
-        if (sum > WEIGHT_MAX) {
+    void requireRoom(String user, SubscriptionKind kind, Collection<String> names) {
+        Share share = shares.getOrDefault(user, new Share());
+        long own = share.weight;
+        long all = weight;
+        for (String name : names) {
+            if (kind == SubscriptionKind.PATTERN && !share.patterns.containsKey(name)) {
+                int added = new Topic(kind, name).weight();
+                own += added;
+                all += find(kind, name) == null ? added : 0;
+            }
+        }
+        long limit = (WEIGHT_MAX - (all - own)) / 2;
+        if (own > limit && own > share.weight) {
             throw new ServiceException(
                     ServiceException.Kind.TOO_LARGE,
-                    "the patterns on this node would have " + sum + " bytes from their first wildcard on, the limit is "
-                            + WEIGHT_MAX + ". Subscribe to channels, or use fewer or shorter patterns");
+                    "the patterns of this user on this node would have " + own
+                            + " bytes from their first wildcard on, the limit is " + limit
+                            + ". Subscribe to channels, or use fewer or shorter patterns");
         }
     }
 
     /** Adds a subscription that does not exist yet. */
-    Topic add(SubscriptionKind kind, String name, Subscriber subscriber) {
+    Topic add(String user, SubscriptionKind kind, String name, Subscriber subscriber) {
         Topic topic = of(kind).computeIfAbsent(name, absent -> new Topic(kind, name));
-        topic.subscribers.add(subscriber);
+        topic.subscribers.put(subscriber, user);
+        charge(user, topic, 1);
         topic.count = topic.subscribers.size();
         if (topic.count == 1) {
             account(topic, 1);
@@ -114,11 +135,25 @@ final class Topics implements Audience {
     }
 
     void remove(SubscriptionKind kind, Topic topic, Subscriber subscriber) {
-        topic.subscribers.remove(subscriber);
+        charge(Objects.requireNonNull(topic.subscribers.remove(subscriber)), topic, -1);
         topic.count = topic.subscribers.size();
         if (topic.count == 0) {
             of(kind).remove(topic.name);
             account(topic, -1);
+        }
+    }
+
+    /** Counts a subscription that a user adds, by 1, or ends, by -1. */
+    private void charge(String user, Topic topic, int sign) {
+        if (!topic.isPattern()) {
+            return;
+        }
+        Share share = shares.computeIfAbsent(user, absent -> new Share());
+        int before = share.patterns.size();
+        share.patterns.merge(topic.name, sign, (count, more) -> count + more == 0 ? null : count + more);
+        share.weight += (share.patterns.size() - before) * topic.weight();
+        if (share.patterns.isEmpty()) {
+            shares.remove(user);
         }
     }
 

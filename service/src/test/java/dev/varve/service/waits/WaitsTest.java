@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -133,7 +134,7 @@ class WaitsTest {
 
     private Client subscriber() throws InterruptedException {
         Client client = new Client();
-        channels.open(client).add(SubscriptionKind.CHANNEL, List.of(Names.bytes("news")), 1, client);
+        channels.open(client).add("ann", SubscriptionKind.CHANNEL, List.of(Names.bytes("news")), 1, client);
         assertThat(client.events.take()).isEqualTo("done");
         return client;
     }
@@ -164,6 +165,34 @@ class WaitsTest {
         assertThat(impatient.events.take()).as("nil needs a leader").isEqualTo("NO_LEADER");
         assertThat(waiter.events.take()).isEqualTo("NO_LEADER");
         assertThat(subscriber.events.take()).contains("no leader for 10 s");
+    }
+
+    /** Subscribes to patterns of 4 KiB, and returns the outcome. */
+    private String patterns(Channels.Subscriptions own, String user, int from, int to) throws InterruptedException {
+        Client outcome = new Client();
+        List<byte[]> names = IntStream.range(from, to)
+                .mapToObj(i -> Names.bytes("*%04095d".formatted(i)))
+                .toList();
+        own.add(user, SubscriptionKind.PATTERN, names, 1, outcome);
+        return outcome.events.take();
+    }
+
+    @Test
+    void aUserLeavesAsMuchRoomForPatternsAsItTakes() throws InterruptedException {
+        Channels.Subscriptions first = channels.open(new Client());
+        Channels.Subscriptions second = channels.open(new Client());
+        Channels.Subscriptions other = channels.open(new Client());
+
+        assertThat(patterns(first, "ann", 0, 8)).isEqualTo("done");
+        assertThat(patterns(second, "ann", 8, 9)).isEqualTo("TOO_LARGE");
+        assertThat(patterns(other, "bob", 10, 14)).isEqualTo("done");
+        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("TOO_LARGE");
+        assertThat(patterns(second, "ann", 0, 8)).as("they count once").isEqualTo("done");
+
+        first.close();
+        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("TOO_LARGE");
+        second.close();
+        assertThat(patterns(other, "bob", 14, 18)).isEqualTo("done");
     }
 
     @Test
