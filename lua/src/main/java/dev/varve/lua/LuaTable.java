@@ -195,11 +195,13 @@ public final class LuaTable {
         int entry = find(normal);
         if (entry >= 0) {
             entries[2 * entry + 1] = value;
-        } else if (2 * entryCount < entries.length) {
-            append(normal, value);
         } else if (value != null || element > 0) { // In Lua a hole takes a place too, which affects the length.
-            rehash(element);
-            put(normal, value);
+            if (2 * entryCount < entries.length) {
+                append(normal, value);
+            } else {
+                rehash(element);
+                put(normal, value);
+            }
         }
     }
 

@@ -118,13 +118,20 @@ final class ScriptRun {
         meter.spend(COMMAND_STEPS);
         limits.checkTime();
         LuaReply reply = new LuaReply(meter, version3);
-        Call call = new Call(new Arguments(all), database, view, scripts.node());
-        RedisCommand command = RedisCommands.find(all[0]);
-        if (command == null) {
-            callWithoutKeys(call, reply);
-            return reply;
+        try (ScriptView own = new ScriptView(view, limits)) {
+            Call call = new Call(new Arguments(all), database, own, scripts.node());
+            RedisCommand command = RedisCommands.find(all[0]);
+            if (command == null) {
+                callWithoutKeys(call, reply);
+            } else {
+                call(command, call, reply);
+            }
         }
-        requireArity(command.accepts(all.length));
+        return reply;
+    }
+
+    private void call(RedisCommand command, Call call, ReplyWriter reply) {
+        requireArity(command.accepts(call.size()));
         if (command.has(Flag.NO_SCRIPT)) {
             throw notAllowed();
         } else if (readOnly && command.has(Flag.WRITE)) {
@@ -133,7 +140,6 @@ final class ScriptRun {
             StreamRead.checkInScript(call);
         }
         command.function().run(call, reply);
-        return reply;
     }
 
     private void callWithoutKeys(Call call, ReplyWriter reply) {

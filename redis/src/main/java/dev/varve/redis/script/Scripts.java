@@ -32,8 +32,8 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     private static final long CACHE_BYTES = 16L << 20;
 
-    /** A longer text is compiled by a thread of the read pool. */
-    private static final int AT_ONCE_BYTES_MAX = 64 << 10;
+    /** More text, of one script or of one transaction, is compiled by a thread of the read pool. */
+    public static final int AT_ONCE_BYTES_MAX = 64 << 10;
 
     private static final int LOG_LINES_PER_SECOND = 100;
     private static final Arguments NO_KEYS = new Arguments(new byte[][] {{'0'}});
@@ -129,10 +129,15 @@ public final class Scripts implements EncodedOperation.Decoder {
      * @throws CommandException if the script is unknown or wrong, or the number of keys is wrong
      */
     public Script named(Arguments arguments, boolean bySha1) {
+        return named(arguments, bySha1, true);
+    }
+
+    /** Does the same. Unless it may compile, it leaves even a short text to the read pool. */
+    public Script named(Arguments arguments, boolean bySha1, boolean mayCompile) {
         Script script = null;
         if (!bySha1 || arguments.bytes(1).length == Script.NAME_LENGTH) {
             ScriptCall.countKeys(arguments.from(2));
-            script = bySha1 ? find(arguments.text(1)) : load(arguments.bytes(1));
+            script = bySha1 ? find(arguments.text(1)) : load(arguments.bytes(1), mayCompile);
         }
         if (script == null) {
             throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
@@ -154,18 +159,22 @@ public final class Scripts implements EncodedOperation.Decoder {
         return Plan.encoded(new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis));
     }
 
-    /** Plans {@code SCRIPT LOAD}. */
-    public Plan planLoad(byte[] text) {
-        Script script = load(text);
+    /**
+     * Plans {@code SCRIPT LOAD}.
+     *
+     * @param mayCompile false to leave even a short text to the read pool
+     */
+    public Plan planLoad(byte[] text, boolean mayCompile) {
+        Script script = load(text, mayCompile);
         int flags = ScriptCall.LOAD_ONLY | ScriptCall.READ_ONLY;
         return script.chunk() == null
                 ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis))
                 : Plan.reply(out -> out.bulk(script.name()));
     }
 
-    private Script load(byte[] text) {
+    private Script load(byte[] text, boolean mayCompile) {
         Script script = add(text);
-        if (script.chunk() == null && text.length <= AT_ONCE_BYTES_MAX) {
+        if (mayCompile && script.chunk() == null && text.length <= AT_ONCE_BYTES_MAX) {
             compile(script, new Meter(UNLIMITED));
         }
         return script;

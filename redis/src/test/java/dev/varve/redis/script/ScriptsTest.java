@@ -43,6 +43,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scripts on a sequencer with four threads. Their clock moves only when a test moves it. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -78,6 +79,7 @@ class ScriptsTest {
             return cjson.encode(1 / 3) => $16 0.33333333333333
             return {cmsgpack.pack({1, -200, 'a'}):byte(1, -1)} => *7 :147 :1 :209 :255 :56 :161 :97
             return {cmsgpack.unpack_one(cmsgpack.pack({a = 1}, 70000), 4)} => *2 :-1 :70000
+            local t = {b = nil, a = 1} t.b = 2 return cjson.encode(t) => $13 {"a":1,"b":2}
             return {struct.unpack('>hBc0d', struct.pack('>hBc0d', -2, 2, 'ab', 3))} => *4 :-2 $2 ab :3 :14
             return {bit.tohex(bit.bor(bit.lshift(1, 31), 255)), bit.bnot(0)} => *2 $8 800000ff :-1
             math.randomseed(0) return math.random(1000000) => :170829
@@ -160,7 +162,11 @@ class ScriptsTest {
     }
 
     private String whileTimePasses(EncodedOperation operation) {
-        tickNanos = 10_000_000;
+        return whileTimePasses(operation, 10_000_000);
+    }
+
+    private String whileTimePasses(EncodedOperation operation, long nanosPerRead) {
+        tickNanos = nanosPerRead;
         try {
             return submit(operation).join();
         } finally {
@@ -217,6 +223,34 @@ class ScriptsTest {
         assertThat(whileTimePasses(call(scripts, script, "0"))).contains("limit of 1000 ms");
         assertThat(whileTimePasses(call(scripts, script, "0").inPipeline())).isEqualTo("SEND_AGAIN");
         assertThat(eval("return redis.call('exists', 'late')")).isEqualTo(":0");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "'lpos', 'long', 'none'",
+                "'ltrim', 'long', -1, -1",
+                "'lcs', 'text', 'text', 'len'",
+                "'keys', '*none'"
+            })
+    void theTimeLimitEndsALongCommand(String command) {
+        eval("""
+                if redis.call('setnx', 'text', ('x'):rep(1500)) == 0 then return end
+                for i = 1, 12000 do redis.call('rpush', 'long', 1) redis.call('set', 'many' .. i, 1) end""");
+        scripts.setTimeLimitMillis(300_000);
+        EncodedOperation call = call(scripts, "redis.call(" + command + ")", "0");
+        scripts.setTimeLimitMillis(0);
+
+        assertThat(whileTimePasses(call, MINUTE)).contains("limit of 300000 ms (--script-time-limit)");
+        assertThat(eval("return redis.call('llen', 'long')")).isEqualTo(":12000");
+    }
+
+    @Test
+    void theMemoryOfACommandIsFreeForTheNextOne() {
+        assertThat(eval("""
+                        redis.call('sadd', 'wide', ('x'):rep(3000))
+                        for i = 1, 6000 do redis.call('sunionstore', 'copy', 'wide') end
+                        return 1""")).isEqualTo(":1");
     }
 
     @Test

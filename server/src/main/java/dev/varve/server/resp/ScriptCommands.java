@@ -36,9 +36,13 @@ final class ScriptCommands {
      * @param readOnly whether the script may only read
      */
     static RespCommand.Planner eval(boolean bySha1, boolean readOnly) {
+        return eval(bySha1, readOnly, true);
+    }
+
+    private static RespCommand.Planner eval(boolean bySha1, boolean readOnly, boolean mayCompile) {
         return (connection, arguments) -> {
             RespServer server = connection.server();
-            Script script = server.scripts().named(arguments, bySha1);
+            Script script = server.scripts().named(arguments, bySha1, mayCompile);
             Plan lock = readOnly || server.keys().hasRedisLevel() ? null : withoutLua(script, arguments);
             return lock != null
                     ? lock
@@ -48,6 +52,25 @@ final class ScriptCommands {
                                     arguments,
                                     readOnly,
                                     connection.session().version3());
+        };
+    }
+
+    /** Returns the planner of any command, in a form that leaves compiling to the read pool. */
+    static RespCommand.@Nullable Planner withoutCompiling(RespCommand command) {
+        return switch (command.name()) {
+            case "eval" -> eval(false, false, false);
+            case "eval_ro" -> eval(false, true, false);
+            case "script" -> (connection, arguments) -> script(connection, arguments, false);
+            default -> command.planner();
+        };
+    }
+
+    /** Returns the length of the script's text in a command, or 0. */
+    static int textBytes(RespCommand command, Arguments arguments) {
+        return switch (command.name()) {
+            case "eval", "eval_ro" -> arguments.bytes(1).length;
+            case "script" -> arguments.is(1, "LOAD") ? arguments.bytes(2).length : 0;
+            default -> 0;
         };
     }
 
@@ -62,9 +85,13 @@ final class ScriptCommands {
 
     /** {@code SCRIPT} with a subcommand. */
     static Plan script(RespConnection connection, Arguments arguments) {
+        return script(connection, arguments, true);
+    }
+
+    private static Plan script(RespConnection connection, Arguments arguments, boolean mayCompile) {
         Scripts scripts = connection.server().scripts();
         if (arguments.is(1, "LOAD")) {
-            return scripts.planLoad(arguments.bytes(2));
+            return scripts.planLoad(arguments.bytes(2), mayCompile);
         } else if (arguments.is(1, "EXISTS")) {
             return exists(scripts, arguments);
         } else if (arguments.is(1, "KILL")) {

@@ -9,6 +9,7 @@ import dev.varve.redis.Database;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;
+import dev.varve.redis.script.Scripts;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
@@ -97,7 +98,11 @@ final class TransactionCommands {
         }
         Database before = connection.database();
         List<Task> plans = new ArrayList<>();
-        contents.commands().forEach(queued -> plans.add(plan(connection, queued)));
+        long textBytes = 0;
+        for (CommandQueue.Queued queued : contents.commands()) {
+            textBytes += ScriptCommands.textBytes(queued.command(), queued.arguments());
+            plans.add(plan(connection, queued, textBytes <= Scripts.AT_ONCE_BYTES_MAX));
+        }
         // Without an operation, nobody would check the watched keys.
         List<Operation> checks = watched.keySet().stream()
                 .limit(1)
@@ -129,9 +134,10 @@ final class TransactionCommands {
     }
 
     /** Translates a command. One that is refused gets its error in the reply, and the others take effect. */
-    private static Task plan(RespConnection connection, CommandQueue.Queued queued) {
+    private static Task plan(RespConnection connection, CommandQueue.Queued queued, boolean mayCompile) {
         try {
-            RespCommand.Planner planner = queued.command().planner();
+            RespCommand.Planner planner =
+                    mayCompile ? queued.command().planner() : ScriptCommands.withoutCompiling(queued.command());
             return planner != null
                     ? planner.plan(connection, queued.arguments().in(connection.database())) // After an earlier SELECT.
                     : Plan.reply(out -> out.error("ERR "

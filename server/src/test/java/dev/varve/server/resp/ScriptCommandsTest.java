@@ -8,8 +8,11 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -92,6 +95,29 @@ class ScriptCommandsTest {
                     .contains("--script-time-limit");
             assertThat(client.call("EVAL_RO", "while true do end", "0")).contains("--script-time-limit");
             assertThat(client.call("MGET", "k", "n")).isEqualTo("*2 $-1 $1 2");
+        }
+    }
+
+    @Test
+    void aTransactionWithMuchTextIsNotCompiledOnTheEventLoop() throws Exception {
+        String padding = " --" + "x".repeat(30_000);
+        String wrong = "return )" + padding;
+        String name = HexFormat.of()
+                .formatHex(MessageDigest.getInstance("SHA-1").digest(wrong.getBytes(StandardCharsets.US_ASCII)));
+        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+                RedisSocket client = connect(server)) {
+            List<RedisSocket.Reply> replies = client.callAll(List.of(
+                    List.of("MULTI"),
+                    List.of("EVAL", "return 1" + padding, "0"),
+                    List.of("EVAL_RO", "return 2" + padding, "0"),
+                    List.of("SCRIPT", "LOAD", wrong),
+                    List.of("SCRIPT", "EXISTS", name), // The event loop answers it, before the error is known.
+                    List.of("EXEC")));
+
+            assertThat(replies.getLast().flat())
+                    .startsWith("*4 :1 :2 -ERR Error compiling script")
+                    .endsWith("*1 :1");
+            assertThat(client.call("SCRIPT", "EXISTS", name)).isEqualTo("*1 :0");
         }
     }
 

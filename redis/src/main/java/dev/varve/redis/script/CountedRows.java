@@ -1,0 +1,105 @@
+package dev.varve.redis.script;
+
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows of a collection, which report each row that is read.
+ *
+ * @param step may stop the command by an exception
+ */
+record CountedRows(Rows rows, Runnable step) implements Rows {
+
+    /** Deleting a range reads it without a report. Beyond so many rows, a scan reports the range first. */
+    private static final int UNCOUNTED_MAX = 10_000;
+
+    private Visitor counting(Visitor visitor) {
+        return row -> {
+            step.run();
+            return visitor.visit(row);
+        };
+    }
+
+    @Override
+    public void scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+        rows.scan(from, to, descending, counting(visitor));
+    }
+
+    @Override
+    public void forEach(Visitor visitor) {
+        rows.forEach(counting(visitor));
+    }
+
+    @Override
+    public long deleteRange(byte[] from, byte[] to) {
+        if (rows.count() > UNCOUNTED_MAX) {
+            scan(from, to, false, _ -> true);
+        }
+        return rows.deleteRange(from, to);
+    }
+
+    @Override
+    public byte @Nullable [] get(byte[] suffix) {
+        step.run();
+        return rows.get(suffix);
+    }
+
+    @Override
+    public int length(byte[] suffix) {
+        step.run();
+        return rows.length(suffix);
+    }
+
+    @Override
+    public boolean put(byte[] suffix, byte[] value) {
+        step.run();
+        return rows.put(suffix, value);
+    }
+
+    @Override
+    public boolean delete(byte[] suffix) {
+        step.run();
+        return rows.delete(suffix);
+    }
+
+    @Override
+    public void add(byte[] suffix, byte[] value) {
+        rows.add(suffix, value);
+    }
+
+    @Override
+    public void remove(byte[] suffix, int length) {
+        rows.remove(suffix, length);
+    }
+
+    @Override
+    public KeyType type() {
+        return rows.type();
+    }
+
+    @Override
+    public long count() {
+        return rows.count();
+    }
+
+    @Override
+    public long sizeBytes() {
+        return rows.sizeBytes();
+    }
+
+    @Override
+    public byte[] fields() {
+        return rows.fields();
+    }
+
+    @Override
+    public void setFields(byte[] fields) {
+        rows.setFields(fields);
+    }
+
+    @Override
+    public boolean isSmall() {
+        return rows.isSmall();
+    }
+}

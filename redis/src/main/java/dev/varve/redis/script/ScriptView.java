@@ -1,0 +1,143 @@
+package dev.varve.redis.script;
+
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.StoredValue;
+import dev.varve.commands.operations.Times;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.KeyRange;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The view of one command of a script. It checks the script's time while the command works. Closing it frees the memory
+ * that the command has held. Not thread-safe.
+ */
+final class ScriptView implements KeyView, AutoCloseable {
+
+    /** The clock is read after so many steps. */
+    private static final int CLOCK_STEPS = 1000;
+
+    private final KeyView view;
+    private final RunLimits limits;
+    private long steps;
+    private long heldBytes;
+
+    ScriptView(KeyView view, RunLimits limits) {
+        this.view = view;
+        this.limits = limits;
+    }
+
+    private void worked(int more) {
+        steps += more;
+        if (steps >= CLOCK_STEPS) {
+            steps = 0;
+            limits.checkTime();
+        }
+    }
+
+    @Override
+    public void close() {
+        view.hold(-heldBytes);
+    }
+
+    @Override
+    public void spend(int more) {
+        view.spend(more);
+        worked(more);
+    }
+
+    @Override
+    public void hold(long bytes) {
+        view.hold(bytes);
+        heldBytes += bytes;
+    }
+
+    @Override
+    public @Nullable StoredValue get(byte[] key, int lengthMax) {
+        worked(1);
+        return view.get(key, lengthMax);
+    }
+
+    @Override
+    public void scanKeys(KeyRange range, KeyVisitor visitor) {
+        view.scanKeys(range, (key, type) -> {
+            worked(1);
+            return visitor.visit(key, type);
+        });
+    }
+
+    @Override
+    public @Nullable Rows rows(byte[] key) {
+        Rows rows = view.rows(key);
+        return rows == null ? null : new CountedRows(rows, () -> worked(1));
+    }
+
+    // ---- The size of a write bounds the work of these methods ----
+
+    @Override
+    public long revision(byte[] key) {
+        return view.revision(key);
+    }
+
+    @Override
+    public void put(byte[] key, byte[] value, long deadlineMicros) {
+        view.put(key, value, deadlineMicros);
+    }
+
+    @Override
+    public void delete(byte[] key) {
+        view.delete(key);
+    }
+
+    @Override
+    public void setDeadline(byte[] key, long deadlineMicros) {
+        view.setDeadline(key, deadlineMicros);
+    }
+
+    @Override
+    public void copyKey(byte[] from, byte[] to) {
+        view.copyKey(from, to);
+    }
+
+    @Override
+    public void deleteKeys(KeyRange range) {
+        view.deleteKeys(range);
+    }
+
+    @Override
+    public Rows create(byte[] key, KeyType type) {
+        return view.create(key, type);
+    }
+
+    @Override
+    public void publish(byte[] channel, byte[] message, boolean sharded) {
+        view.publish(channel, message, sharded);
+    }
+
+    @Override
+    public long diskNanos() {
+        return view.diskNanos();
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return view.random();
+    }
+
+    @Override
+    public byte[] copy(byte[] value, int length) {
+        return view.copy(value, length);
+    }
+
+    @Override
+    public Times times() {
+        return view.times();
+    }
+
+    @Override
+    public ValueLimits limits() {
+        return view.limits();
+    }
+}
