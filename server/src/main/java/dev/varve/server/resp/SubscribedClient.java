@@ -70,7 +70,8 @@ final class SubscribedClient implements Subscriber {
         Caller caller = connection.login().caller();
         names.forEach(name -> Channels.requireRight(caller, kind, name));
         Confirmations then = new Confirmations(request, kind, caller);
-        connection.reader().whenFirst(() -> subscriptions.add(kind, names, connection.requestNanos(), then));
+        String user = caller.name();
+        connection.reader().whenFirst(() -> subscriptions.add(user, kind, names, connection.requestNanos(), then));
     }
 
     /** Unsubscribes, when all earlier commands are answered. */

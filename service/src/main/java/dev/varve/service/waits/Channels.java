@@ -153,11 +153,6 @@ public final class Channels implements AutoCloseable {
             this.subscriber = subscriber;
         }
 
-        /** Subscribes without the name of a user. All such patterns count as those of one user. */
-        public void add(SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
-            add("", kind, names, withinNanos, then);
-        }
-
         /**
          * Subscribes to all names or to none, once a leader has confirmed that this node is current. The caller has
          * checked the {@linkplain #requireRight rights}.
