@@ -29,6 +29,12 @@ final class RandomLists extends RandomCollections {
         };
     }
 
+    /** Redis cuts the index of {@code LSET} to 32 bits, and may then change an element. */
+    @Override
+    boolean isComparable(List<String> words) {
+        return !words.getFirst().equals("LSET") || words.stream().noneMatch(word -> word.matches("-?\\d{19}"));
+    }
+
     @Override
     List<List<String>> fill() {
         return fill("RPUSH", "m");
