@@ -419,11 +419,13 @@ final class RedisSource implements Source {
         return Item.unreadable(next++, 1, "Redis has an empty key, which Varve does not take.");
     }
 
-    /** Returns the key in Varve for a key of the database that is being read. */
+    /** Returns the key in Varve for a key of the database that is being read. An empty key stays empty. */
     private byte[] key(byte[] name) {
         int database = allDatabases ? info.address().database() : 0;
         byte[] key = Prefix.add(prefix, name);
-        return database == 0 ? key : Prefix.add((Database.PREFIX + database + "/").getBytes(UTF_8), key);
+        return database == 0 || key.length == 0
+                ? key
+                : Prefix.add((Database.PREFIX + database + "/").getBytes(UTF_8), key);
     }
 
     /** Returns the time to live in a reply to {@code PTTL}; null if there is none. */

@@ -275,6 +275,22 @@ class RedisImportTest {
         }
     }
 
+    @Test
+    void theEmptyKeyOfAnotherDatabaseIsReported() throws Exception {
+        RedisAddress address = startRedis();
+        try (RedisConnection redis = connect(address)) {
+            redis.call("SELECT", "1");
+            redis.call("SET", "", "a");
+            redis.call("SELECT", "2");
+            redis.call("SADD", "", "a");
+            redis.call("SET", "city", "Turku");
+        }
+        assertThat(importFrom(as("default", address), "--all-databases", "--keep-going"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("Redis has an empty key", "2 refused");
+        assertThat(stored()).containsOnlyKeys("@redis-db/2/city");
+    }
+
     /** Returns the strings of a reply, sorted if the command has no order. */
     private static List<String> reply(RedisConnection redis, String command) throws IOException {
         Stream<String> strings = strings(redis.call(command.split(" ", -1)));
