@@ -1,12 +1,17 @@
 package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.testkit.network.FreePort;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -61,6 +66,40 @@ class SentinelTest {
                                 .equals("*-1"));
                 assertThat(call(client, "SENTINEL MASTER varve")).contains("s_down");
             }
+        }
+    }
+
+    /** After an error, redis-rb and Predis would not ask the next sentinel. */
+    @Test
+    void aNodeThatCannotAnswerYetHangsUp(@TempDir Path directory) throws Exception {
+        int port = FreePort.find();
+        AtomicInteger next = new AtomicInteger(port);
+        try (HttpCluster cluster = new HttpCluster(
+                directory, options -> options.resp(new ClusterSettings.Address("127.0.0.1", next.getAndSet(0))))) {
+            CompletableFuture<Void> first = start(cluster, "a"); // It waits for the others.
+            try {
+                HttpCluster.until("the port is open", () -> isLoading(port));
+                for (String line : List.of("SENTINEL MASTERS", "AUTH secret", "HELLO 3 AUTH default secret")) {
+                    try (RedisSocket client = new RedisSocket(port)) {
+                        assertThatThrownBy(() -> call(client, line), line).hasCauseInstanceOf(EOFException.class);
+                    }
+                }
+            } finally {
+                CompletableFuture.allOf(first, start(cluster, "b"), start(cluster, "c"))
+                        .join();
+            }
+        }
+    }
+
+    private static CompletableFuture<Void> start(HttpCluster cluster, String node) {
+        return CompletableFuture.runAsync(() -> cluster.start(node), Thread::startVirtualThread);
+    }
+
+    private static boolean isLoading(int port) {
+        try (RedisSocket client = new RedisSocket(port)) {
+            return client.call("GET", "k").startsWith("-LOADING ");
+        } catch (IOException e) {
+            return false;
         }
     }
 

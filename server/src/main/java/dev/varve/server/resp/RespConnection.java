@@ -220,10 +220,19 @@ final class RespConnection extends Connection {
         } catch (CommandException e) {
             discard(accepted, e.reply());
             Problem problem = e.needsLogin() ? new Problem(ErrorCode.UNAUTHENTICATED, e.reply(), "") : null;
-            answer(request, problem, out -> out.error(e.reply()));
+            refuse(request, problem, e.reply());
         } catch (ServiceException e) {
             discard(accepted, Errors.text(e));
-            fail(request, e);
+            refuse(request, Errors.problem(e), Errors.text(e));
+        }
+    }
+
+    private void refuse(Request request, @Nullable Problem problem, String error) {
+        if (Sentinel.hangsUp(request.command(), error)) {
+            takeNoMore();
+            answer(request, problem, _ -> {});
+        } else {
+            answer(request, problem, out -> out.error(error));
         }
     }
 

@@ -76,6 +76,15 @@ final class Sentinel {
         admin.questions().answer(Topic.ADDRESS, question -> CompletableFuture.completedFuture(answer));
     }
 
+    /**
+     * Returns whether to close the connection in place of an error. After {@code -LOADING} from one sentinel, redis-rb
+     * and Predis give up; after a lost connection, they ask the next one. A login may precede {@code SENTINEL}.
+     */
+    static boolean hangsUp(String command, String error) {
+        return error.startsWith("LOADING ")
+                && List.of("sentinel", "auth", "hello").contains(command);
+    }
+
     /** Follows the leader. Called by one thread, every {@value #LOOK_MILLIS} ms. */
     void look() {
         if (looks++ % ASKING_LOOKS == 0) {
