@@ -1,8 +1,8 @@
 """One run of a program against one server.
 
 A program is started twice: with the argument "send", and, if it has a worker, with "work". The variable PORTS has the
-port of the server, or the ports of the sentinels. The sender prints "ready", and then reads one number a line. For
-each, it queues a job, sends a message or does a round of calls. Both processes print:
+port of the server, or the ports of the sentinels. SECRET has the password, or is empty. The sender prints "ready", and
+then reads one number a line. For each, it queues a job, sends a message or does a round of calls. Both processes print:
 
     accepted N    the server has confirmed job N
     refused N     the library has reported an error, so the outcome is unknown
@@ -27,9 +27,10 @@ WORDS = ("ready", "accepted", "refused", "done", "wrong", "end")
 
 
 class Trial:
-    def __init__(self, program, ports, log):
-        self.program, self.log, self.fails_over = program, log, len(ports) > 1
-        self.environment = {**os.environ, **program.environment, "PORTS": ",".join(map(str, ports))}
+    def __init__(self, program, server, log):
+        self.program, self.log, self.fails_over = program, log, server.kills > 0
+        self.environment = {
+            **os.environ, **program.environment, "PORTS": ",".join(map(str, server.ports)), "SECRET": server.secret}
         self.seen = {word: set() for word in WORDS}
         self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
         self.feeder = None

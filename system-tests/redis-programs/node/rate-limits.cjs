@@ -11,6 +11,10 @@ eachNumber(async (number) => {
     await storeClient.ping();
     const before = connections;
     const calls = await Promise.allSettled([1, 2, 3, 4, 5].map(() => limiter.consume(number)));
+    const failed = calls.find((call) => call.reason instanceof Error); // A call beyond the limit gets no Error.
+    if (failed) {
+        throw failed.reason;
+    }
     const state = await limiter.get(number);
     await limiter.delete(number);
     if (connections !== before) {

@@ -3,9 +3,12 @@ const readline = require('readline');
 
 const ports = process.env.PORTS.split(',').map(Number);
 const sentinels = ports.map((port) => ({host: '127.0.0.1', port}));
+const password = process.env.SECRET || undefined;
 
 /** The options of ioredis. */
-exports.address = ports.length === 1 ? sentinels[0] : {sentinels, name: 'varve'};
+exports.address = ports.length === 1
+    ? {...sentinels[0], password}
+    : {sentinels, name: 'varve', password, sentinelPassword: password};
 exports.works = process.argv.includes('work');
 exports.say = (...words) => console.log(words.join(' '));
 exports.report = (error) => console.error(error.message);

@@ -8,18 +8,26 @@ use Illuminate\Queue\Capsule\Manager;
 use Illuminate\Queue\Worker;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Redis\RedisManager;
+use Predis\Connection\Factory;
 
 require 'Illuminate/autoload.php';
 require 'Predis/autoload.php';
 require __DIR__ . '/scenario.php';
 
+// Predis before 2.0.3 drops the password from the address of a sentinel, but takes a connection as it is.
+$sentinel = fn ($port) => secret()
+    ? (new Factory())->create("tcp://127.0.0.1:$port?password=" . secret())
+    : "tcp://127.0.0.1:$port";
+
 $capsule = new Manager();
 $container = $capsule->getContainer();
 $container->instance('redis', count(ports()) === 1
-    ? new RedisManager($container, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => ports()[0]]])
+    ? new RedisManager($container, 'phpredis', ['default' => [
+        'host' => '127.0.0.1', 'port' => ports()[0], 'password' => secret(),
+    ]])
     : new RedisManager($container, 'predis', ['default' => [
-        ...array_map(fn ($port) => "tcp://127.0.0.1:$port", ports()),
-        'options' => ['replication' => 'sentinel', 'service' => 'varve'],
+        ...array_map($sentinel, ports()),
+        'options' => ['replication' => 'sentinel', 'service' => 'varve', 'parameters' => ['password' => secret()]],
     ]]));
 $container->instance('number', new class {
     public function fire($job, array $data): void

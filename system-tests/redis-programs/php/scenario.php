@@ -7,6 +7,11 @@ function ports(): array
     return array_map('intval', explode(',', getenv('PORTS')));
 }
 
+function secret(): ?string
+{
+    return getenv('SECRET') ?: null;
+}
+
 function works(): bool
 {
     return end($_SERVER['argv']) === 'work';

@@ -15,10 +15,10 @@ require 'Symfony/Component/Messenger/autoload.php';
 require 'Symfony/Component/Messenger/Bridge/Redis/autoload.php';
 require __DIR__ . '/scenario.php';
 
-// This version takes one address of a sentinel. So each new connection tries the next one.
+// This version has no Sentinel. Each new connection goes to any node, as through a load balancer.
 $connect = function () {
     $port = ports()[array_rand(ports())];
-    $options = ['delete_after_ack' => true] + (count(ports()) > 1 ? ['sentinel_master' => 'varve'] : []);
+    $options = ['delete_after_ack' => true, 'auth' => secret()];
     return (new RedisTransportFactory())->createTransport("redis://127.0.0.1:$port", $options, new PhpSerializer());
 };
 

@@ -2,12 +2,13 @@
 
 from celery import Celery
 
-from scenario import SENTINELS, URL, WORKS, each_number, expect, say
+from scenario import LOGIN, PASSWORD, SENTINELS, URL, WORKS, each_number, expect, say
 
-address = ";".join(f"sentinel://{host}:{port}" for host, port in SENTINELS) if SENTINELS else URL
+address = ";".join(f"sentinel://{LOGIN}{host}:{port}" for host, port in SENTINELS) if SENTINELS else URL
 app = Celery("jobs", broker=address, backend=address)
 if SENTINELS:
-    app.conf.broker_transport_options = app.conf.result_backend_transport_options = {"master_name": "varve"}
+    app.conf.broker_transport_options = app.conf.result_backend_transport_options = {
+        "master_name": "varve", "sentinel_kwargs": PASSWORD}
 
 
 @app.task(bind=True, name="double")

@@ -3,12 +3,13 @@
 from django.conf import settings
 from django.core.cache import cache
 
-from scenario import SENTINELS, URL, each_number, expect, say
+from scenario import LOGIN, PASSWORD, SENTINELS, URL, each_number, expect, say
 
 CACHE = {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"{URL}/1"}
 if SENTINELS:
-    CACHE |= {"LOCATION": "redis://varve/1", "OPTIONS": {
-        "SENTINELS": SENTINELS, "CONNECTION_FACTORY": "django_redis.pool.SentinelConnectionFactory"}}
+    CACHE |= {"LOCATION": f"redis://{LOGIN}varve/1", "OPTIONS": {
+        "SENTINELS": SENTINELS, "SENTINEL_KWARGS": PASSWORD,
+        "CONNECTION_FACTORY": "django_redis.pool.SentinelConnectionFactory"}}
 settings.configure(
     CACHES={"default": CACHE},
     DJANGO_REDIS_CONNECTION_FACTORY=f"django_redis.pool.{'Sentinel' if SENTINELS else ''}ConnectionFactory")

@@ -7,15 +7,21 @@ import traceback
 from channels_redis.core import RedisChannelLayer
 from channels_redis.pubsub import RedisPubSubChannelLayer
 
-from scenario import SENTINELS, URL, each_number, say
+from scenario import PASSWORD, SENTINELS, URL, each_number, say
 
-HOSTS = [{"sentinels": SENTINELS, "master_name": "varve"} if SENTINELS else URL]
 # The layer with channels does not connect again after it has lost its server.
 KINDS = [RedisChannelLayer] if SENTINELS else [RedisChannelLayer, RedisPubSubChannelLayer]
 
+
+def hosts():
+    """Each layer needs its own copy: this version removes the sentinels from it, and would then use localhost:6379."""
+    master = {"sentinels": SENTINELS, "master_name": "varve", "sentinel_kwargs": PASSWORD, **PASSWORD}
+    return [master if SENTINELS else URL]
+
+
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
-senders = [kind(hosts=HOSTS) for kind in KINDS]
+senders = [kind(hosts=hosts()) for kind in KINDS]
 consumers = []
 
 
@@ -33,7 +39,7 @@ async def consume(layer, channel):
 
 
 async def join(kind):
-    layer = kind(hosts=HOSTS)
+    layer = kind(hosts=hosts())
     channel = await layer.new_channel()
     await layer.group_add(kind.__name__, channel)
     consumers.append(asyncio.create_task(consume(layer, channel)))

@@ -5,7 +5,7 @@ import datetime
 import redis
 import rq
 
-from scenario import SENTINELS, URL, WORKS, each_number, say
+from scenario import PASSWORD, SENTINELS, URL, WORKS, each_number, say
 
 
 def work(number):
@@ -22,7 +22,10 @@ def send(number):
 
 
 if __name__ == "__main__":
-    connection = redis.Sentinel(SENTINELS).master_for("varve") if SENTINELS else redis.Redis.from_url(URL)
+    if SENTINELS:
+        connection = redis.Sentinel(SENTINELS, sentinel_kwargs=PASSWORD).master_for("varve", **PASSWORD)
+    else:
+        connection = redis.Redis.from_url(URL)
     queue = rq.Queue(connection=connection)
     if WORKS:
         rq.Worker([queue], connection=connection).work(with_scheduler=True, logging_level="WARNING")

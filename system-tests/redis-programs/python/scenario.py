@@ -7,7 +7,10 @@ import traceback
 
 PORTS = [int(port) for port in os.environ["PORTS"].split(",")]
 SENTINELS = [("127.0.0.1", port) for port in PORTS] if len(PORTS) > 1 else None
-URL = f"redis://127.0.0.1:{PORTS[0]}"
+SECRET = os.environ["SECRET"] or None
+PASSWORD = {"password": SECRET} if SECRET else {}
+LOGIN = f":{SECRET}@" if SECRET else ""
+URL = f"redis://{LOGIN}127.0.0.1:{PORTS[0]}"
 WORKS = sys.argv[-1] == "work"
 
 

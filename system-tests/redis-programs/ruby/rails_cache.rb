@@ -6,11 +6,11 @@ require 'redis'
 require_relative 'scenario'
 
 Redis.silence_deprecations = true
-# Rails would hide errors, and a lost connection would look like a wrong result.
-fail_loudly = ->(exception:, **) { raise exception }
+# Rails hides errors, even those that its handler raises. A lost connection would then look like a wrong result.
+fail_loudly = ->(exception:, **) { throw :failed, exception }
 cache = ActiveSupport::Cache.lookup_store(:redis_cache_store, **Scenario::REDIS, db: 2, error_handler: fail_loudly)
 
-Scenario.each_number do |number|
+round = lambda do |number|
   key = "page:#{number}"
   Scenario.expect('fetch', cache.fetch(key, expires_in: 1.hour) { [number] }, [number])
   Scenario.expect('a second fetch', cache.fetch(key) { [-number] }, [number])
@@ -21,4 +21,9 @@ Scenario.each_number do |number|
   (number % 25).zero? ? cache.delete_matched('page:*') : cache.delete(key)
   Scenario.expect('exist?', cache.exist?(key), false)
   Scenario.say('done', number)
+end
+
+Scenario.each_number do |number|
+  error = catch(:failed) { round.call(number) && nil }
+  raise error if error
 end

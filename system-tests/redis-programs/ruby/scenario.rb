@@ -3,8 +3,10 @@
 # What the Ruby programs share; see trial.py.
 module Scenario
   PORTS = ENV.fetch('PORTS').split(',').map(&:to_i)
-  SENTINELS = PORTS.map { |port| { host: '127.0.0.1', port: port } }
-  REDIS = PORTS.one? ? { url: "redis://127.0.0.1:#{PORTS.first}" } : { url: 'redis://varve', sentinels: SENTINELS }
+  PASSWORD = { password: ENV.fetch('SECRET') }.reject { |_, secret| secret.empty? }
+  SENTINELS = PORTS.map { |port| { host: '127.0.0.1', port: port, **PASSWORD } }
+  ADDRESS = PORTS.one? ? { url: "redis://127.0.0.1:#{PORTS.first}" } : { url: 'redis://varve', sentinels: SENTINELS }
+  REDIS = ADDRESS.merge(PASSWORD)
   WORKS = ARGV.last == 'work'
 
   module_function
