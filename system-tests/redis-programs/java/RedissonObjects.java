@@ -11,10 +11,13 @@ import org.redisson.config.Config;
 final class RedissonObjects {
 
     private static RedissonClient connect() {
-        Config config = new Config();
+        Config config = new Config().setPassword(Steps.SECRET);
         String[] addresses = Steps.PORTS.stream().map(port -> "redis://127.0.0.1:" + port).toArray(String[]::new);
         if (Steps.FAILS_OVER) {
-            config.useSentinelServers().setMasterName("varve").addSentinelAddress(addresses);
+            config.useSentinelServers()
+                    .setMasterName("varve")
+                    .setSentinelPassword(Steps.SECRET)
+                    .addSentinelAddress(addresses);
         } else {
             config.useSingleServer().setAddress(addresses[0]);
         }

@@ -8,6 +8,7 @@ import org.springframework.context.ApplicationListener;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.session.FindByIndexNameSessionRepository;
 import org.springframework.session.data.redis.RedisIndexedSessionRepository;
@@ -25,9 +26,15 @@ final class SpringSessions {
 
     private static LettuceConnectionFactory connections() {
         Set<String> addresses = Steps.PORTS.stream().map(port -> "127.0.0.1:" + port).collect(Collectors.toSet());
-        return Steps.FAILS_OVER
-                ? new LettuceConnectionFactory(new RedisSentinelConfiguration("varve", addresses))
-                : new LettuceConnectionFactory("127.0.0.1", Integer.parseInt(Steps.PORTS.getFirst()));
+        if (Steps.FAILS_OVER) {
+            var sentinels = new RedisSentinelConfiguration("varve", addresses);
+            sentinels.setPassword(Steps.SECRET);
+            sentinels.setSentinelPassword(Steps.SECRET);
+            return new LettuceConnectionFactory(sentinels);
+        }
+        var server = new RedisStandaloneConfiguration("127.0.0.1", Integer.parseInt(Steps.PORTS.getFirst()));
+        server.setPassword(Steps.SECRET);
+        return new LettuceConnectionFactory(server);
     }
 
     public static void main(String[] arguments) throws Exception {

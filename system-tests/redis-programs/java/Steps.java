@@ -9,6 +9,7 @@ import java.util.Objects;
 final class Steps {
 
     static final List<String> PORTS = List.of(System.getenv("PORTS").split(",", -1));
+    static final String SECRET = System.getenv("SECRET").isEmpty() ? null : System.getenv("SECRET");
     static final boolean FAILS_OVER = PORTS.size() > 1;
 
     interface Step {
