@@ -58,8 +58,9 @@ final class RandomHyperLogLogs extends RandomFamily {
 
     @Override
     boolean isComparable(List<String> words) {
-        // Redis 7.0 does not check all of a sparse string.
-        return (!words.getFirst().equals("EXPIREAT") || words.getLast().equals("4000000000"))
+        // PFADD must not meet a damaged string, which Redis may accept. Redis 7.0 does not check all of it.
+        return (!words.getFirst().equals("SET") || words.contains("odd"))
+                && (!words.getFirst().equals("EXPIREAT") || words.getLast().equals("4000000000"))
                 && !(redis70 && words.contains(SPARSE + "\u007f\u00fe\u0083"));
     }
 
