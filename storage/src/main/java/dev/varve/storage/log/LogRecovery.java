@@ -118,9 +118,11 @@ final class LogRecovery {
         End end = read(first);
         List<Segment> unused = unused();
         for (Segment segment : segments.ofLog()) {
-            if (!visited.contains(segment.id())
-                    && !unused.contains(segment)
-                    && !(segment.file() instanceof DamagedFile)) {
+            if (visited.contains(segment.id()) || unused.contains(segment)) {
+                continue;
+            }
+            SegmentOpener.reportDamage(segment.file());
+            if (!(segment.file() instanceof DamagedFile)) {
                 segment.finish((int) segment.file().size()); // Segments before the one in which replay started.
             }
         }

@@ -51,6 +51,16 @@ record SegmentOpener(FileSystem files, Path directory, StoreId storeId) {
                 .toList());
     }
 
+    /** Logs the damage of a segment that the store needs. A kill can leave an unused one without its header. */
+    static void reportDamage(StoreFile file) {
+        if (file instanceof DamagedFile(StoreFile found, CorruptionException damage)) {
+            logger.error(
+                    "a segment is {}, so its contents cannot be read: {}",
+                    found == null ? "missing" : "damaged",
+                    damage.getMessage());
+        }
+    }
+
     private List<Opened> open(List<Wanted> wanted) throws IOException {
         List<Found> found = new ArrayList<>();
         try {
@@ -86,9 +96,7 @@ record SegmentOpener(FileSystem files, Path directory, StoreId storeId) {
         try {
             return name.kind() == FileKind.LOG ? files.open(path) : files.openForRead(path);
         } catch (NoSuchFileException e) {
-            CorruptionException missing = new CorruptionException(name.toString(), 0, "the file is missing");
-            logger.error("a segment is missing, so its contents cannot be read: {}", missing.getMessage());
-            return new DamagedFile(null, missing);
+            return new DamagedFile(null, new CorruptionException(name.toString(), 0, "the file is missing"));
         }
     }
 
@@ -123,7 +131,6 @@ record SegmentOpener(FileSystem files, Path directory, StoreId storeId) {
                 logger.error("the header of a segment cannot be read, its contents are still used: {}", e.getMessage());
                 return new Opened(name.id(), file, (int) file.size());
             }
-            logger.error("a segment is damaged, so its contents cannot be read: {}", e.getMessage());
             return new Opened(name.id(), new DamagedFile(file, e), FileHeader.BYTES);
         }
     }

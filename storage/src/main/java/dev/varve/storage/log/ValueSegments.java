@@ -63,6 +63,7 @@ public final class ValueSegments {
     public void open(List<ValueSegmentInfo> known) throws IOException {
         List<SegmentOpener.Opened> opened = new SegmentOpener(files, directory, storeId).values(known);
         for (int i = 0; i < known.size(); i++) {
+            SegmentOpener.reportDamage(opened.get(i).file());
             segments.addValues(opened.get(i).id(), opened.get(i).file())
                     .finish((int) known.get(i).sizeBytes());
         }
