@@ -1,5 +1,6 @@
 package dev.varve.cli.transfer;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.cli.Durations;
@@ -399,33 +400,44 @@ final class RedisSource implements Source {
             leaveOut(key, "none");
             return;
         }
-        byte[] whole = key(key);
-        items.add(whole.length == 0 ? emptyKey() : Item.of(next++, whole, bytes, ttl, 1 + steps));
+        String refusal = refusal(key);
+        items.add(
+                refusal != null
+                        ? Item.unreadable(next++, 1, refusal)
+                        : Item.of(next++, key(key), bytes, ttl, 1 + steps));
         steps = 0;
     }
 
     private void add(CollectionPart part) {
-        byte[] whole = key(part.key());
-        CollectionPart renamed = new CollectionPart(whole, part.type(), part.part(), part.items(), part.ttl());
-        if (whole.length > 0) {
+        String refusal = refusal(part.key());
+        if (refusal == null) {
+            CollectionPart renamed =
+                    new CollectionPart(key(part.key()), part.type(), part.part(), part.items(), part.ttl());
             items.add(Item.of(next++, renamed, (part.part() == 0 ? 1 : 0) + steps));
             steps = 0;
         } else if (part.part() == 0) {
-            items.add(emptyKey());
+            items.add(Item.unreadable(next++, 1, refusal));
         }
     }
 
-    private Item emptyKey() {
-        return Item.unreadable(next++, 1, "Redis has an empty key, which Varve does not take.");
+    /** Returns why a key of the database that is being read cannot be imported, or null. */
+    private @Nullable String refusal(byte[] name) {
+        byte[] key = Prefix.add(prefix, name);
+        if (key.length == 0) {
+            return "Redis has an empty key, which Varve does not take.";
+        }
+        if (allDatabases && info.address().database() == 0 && new String(key, ISO_8859_1).startsWith(Database.PREFIX)) {
+            return "Database 0 has a key that begins with " + Database.PREFIX
+                    + ", which could replace a key of another database. Rename it in Redis.";
+        }
+        return null;
     }
 
-    /** Returns the key in Varve for a key of the database that is being read. An empty key stays empty. */
+    /** Returns the key in Varve for a key of the database that is being read. */
     private byte[] key(byte[] name) {
         int database = allDatabases ? info.address().database() : 0;
         byte[] key = Prefix.add(prefix, name);
-        return database == 0 || key.length == 0
-                ? key
-                : Prefix.add((Database.PREFIX + database + "/").getBytes(UTF_8), key);
+        return database == 0 ? key : Prefix.add((Database.PREFIX + database + "/").getBytes(UTF_8), key);
     }
 
     /** Returns the time to live in a reply to {@code PTTL}; null if there is none. */

@@ -291,6 +291,19 @@ class RedisImportTest {
         assertThat(stored()).containsOnlyKeys("@redis-db/2/city");
     }
 
+    @Test
+    void aKeyThatCouldReplaceOneOfAnotherDatabaseIsReported() throws Exception {
+        RedisAddress address = startRedis();
+        try (RedisConnection redis = connect(address)) {
+            redis.call("SET", "@redis-db/3/city", "Uppsala");
+            redis.call("SELECT", "3");
+            redis.call("SET", "city", "Turku");
+        }
+        assertThat(importFrom(as("default", address), "--all-databases", "--keep-going"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("Database 0 has a key that begins with @redis-db/", "1 refused");
+    }
+
     /** Returns the strings of a reply, sorted if the command has no order. */
     private static List<String> reply(RedisConnection redis, String command) throws IOException {
         Stream<String> strings = strings(redis.call(command.split(" ", -1)));
