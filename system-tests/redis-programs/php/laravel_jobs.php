@@ -29,6 +29,10 @@ $container->instance('redis', count(ports()) === 1
         ...array_map($sentinel, ports()),
         'options' => ['replication' => 'sentinel', 'service' => 'varve', 'parameters' => ['password' => secret()]],
     ]]));
+if (count(ports()) > 1 && !secret()) {
+    // Predis never returns to a sentinel that has failed, unless it renews its list. The new list has no secrets.
+    $container['redis']->connection()->client()->getConnection()->setUpdateSentinels(true);
+}
 $container->instance('number', new class {
     public function fire($job, array $data): void
     {
