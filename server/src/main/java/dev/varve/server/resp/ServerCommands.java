@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 /** The commands that tell about the server, and those that clients send to find out what it can do. */
 final class ServerCommands {
 
+    /** Redis refuses a timeout that overflows when it is added to the time of day. */
+    private static final long TIMEOUT_MILLIS_MAX = Long.MAX_VALUE - (1L << 41);
+
     private ServerCommands() {}
 
     // ---- COMMAND ----
@@ -133,6 +136,8 @@ final class ServerCommands {
             throw new CommandException("ERR timeout is not an integer or out of range");
         } else if (timeout < 0) {
             throw new CommandException("ERR timeout is negative");
+        } else if (timeout > TIMEOUT_MILLIS_MAX) {
+            throw new CommandException("ERR timeout is out of range");
         }
         return timeout;
     }

@@ -225,7 +225,9 @@ final class RandomCommands {
                 && words.stream().anyMatch(word -> word.length() > 15)) {
             return false;
         }
-        if (words.contains(FAR) && !SECONDS.contains(command.name())) {
+        boolean setsLatestTime = words.contains("9223372036854775807")
+                && (words.contains("PXAT") || command.name().equals("pexpireat"));
+        if (setsLatestTime || (words.contains(FAR) && !SECONDS.contains(command.name()))) {
             return false; // Varve counts microseconds, and shortens times beyond 290,000 years.
         }
         if (inTransaction && watching && List.of("client", "config", "script").contains(command.name())) {
