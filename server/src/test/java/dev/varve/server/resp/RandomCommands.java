@@ -230,7 +230,9 @@ final class RandomCommands {
         if (setsLatestTime || (words.contains(FAR) && !SECONDS.contains(command.name()))) {
             return false; // Varve counts microseconds, and shortens times beyond 290,000 years.
         }
-        if (inTransaction && watching && List.of("client", "config", "script").contains(command.name())) {
+        if (inTransaction
+                && watching
+                && List.of("client", "config", "script", "eval").contains(command.name())) {
             return false; // They take effect even if a watched key has changed.
         }
         return switch (command.name()) {
