@@ -1,7 +1,9 @@
 package dev.varve.replication.raft;
 
+import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.core.Replicator;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
@@ -10,12 +12,16 @@ import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
+import com.alipay.sofa.jraft.util.ThreadId;
 import com.google.protobuf.Message;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.VoteFile;
+import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +46,9 @@ final class RaftNode extends NodeImpl {
     /** JRaft has no public method that restarts the election timer. This one does it, if it gets the current term. */
     private static final Method STEP_DOWN = stepDownMethod();
 
+    /** JRaft has no public method that returns a leader's replicators either. */
+    private static final Field REPLICATORS = replicatorsField();
+
     private final Log log;
     private final VoteFile vote;
     private final Ticker ticker;
@@ -62,6 +71,45 @@ final class RaftNode extends NodeImpl {
             return method;
         } catch (NoSuchMethodException e) {
             throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    private static Field replicatorsField() {
+        try {
+            Field field = NodeImpl.class.getDeclaredField("replicatorGroup");
+            field.setAccessible(true);
+            return field;
+        } catch (NoSuchFieldException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    /** Returns the other voters and the learners. The list is empty unless this node leads. */
+    List<CommitNotices.Follower> followers() {
+        try {
+            return ((ReplicatorGroup) REPLICATORS.get(this))
+                    .listReplicators().stream()
+                            .<CommitNotices.Follower>map(Replicated::new)
+                            .toList();
+        } catch (IllegalAccessException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    private record Replicated(ThreadId replicator) implements CommitNotices.Follower {
+
+        @Override
+        public boolean has(long index) {
+            return Replicator.getNextIndex(replicator) > index;
+        }
+
+        @Override
+        public void sendHeartbeat() {
+            // Without a closure, JRaft would take the answer as that of its timer, and start a second timer.
+            Replicator.sendHeartbeat(replicator, new RpcResponseClosureAdapter<>() {
+                @Override
+                public void run(Status status) {}
+            });
         }
     }
 

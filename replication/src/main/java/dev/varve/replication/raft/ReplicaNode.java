@@ -81,6 +81,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final GroupChanges changes;
     private final ElectionHaste haste;
     private final ReadIndex reads;
+    private final CommitNotices notices;
     private final Votes votes = new Votes(this::onPool);
     private final AtomicBoolean closed = new AtomicBoolean();
     private final LogTruncation truncation;
@@ -165,6 +166,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
                 task -> transport.schedule(() -> onPool(task), options.electionMillis()));
+        this.notices = new CommitNotices(() -> state.log().state().lastIndex(), node::followers);
         this.changes = new GroupChanges(node, state.log());
         this.haste = new ElectionHaste(options.electionMillis(), this::setElectionMillis);
         this.reads = new ReadIndex(
@@ -230,6 +232,7 @@ public final class ReplicaNode implements AutoCloseable {
         }
         state.scrubber().add(vote.name(), vote::verify);
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
+        notices.start();
     }
 
     /** Checks disk space and elections. */
@@ -345,6 +348,9 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void applied(long bytes) {
+            if (leadingTerm != 0) {
+                notices.committed(state.appliedIndex());
+            }
             listener.applied();
             truncation.applied(bytes);
         }
@@ -472,6 +478,7 @@ public final class ReplicaNode implements AutoCloseable {
             return;
         }
         leadingTerm = 0;
+        notices.stop();
         truncation.close();
         if (silently) {
             transport.close();
