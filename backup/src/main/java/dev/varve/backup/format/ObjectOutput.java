@@ -87,7 +87,7 @@ public final class ObjectOutput extends OutputStream {
         if (stored.length < room) {
             stored = new byte[room];
         }
-        int bytes = Codec.ZSTD.compress(block, 0, length, stored, HEADER_BYTES);
+        int bytes = Codec.compressQuickly(block, 0, length, stored, HEADER_BYTES);
         if (bytes == 0) {
             bytes = length;
             System.arraycopy(block, 0, stored, HEADER_BYTES, length);

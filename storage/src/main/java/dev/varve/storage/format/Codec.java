@@ -37,7 +37,7 @@ public enum Codec {
 
         @Override
         int encode(byte[] source, int from, int length, byte[] target, int at) {
-            return Zstd.encode(source, from, length, target, at);
+            return Zstd.encode(source, from, length, target, at, Zstd.LEVEL);
         }
 
         @Override
@@ -88,7 +88,15 @@ public enum Codec {
      * @return length of the result; 0 if too little is saved, with the contents of the target unspecified
      */
     public int compress(byte[] source, int from, int length, byte[] target, int at) {
-        int compressed = encode(source, from, length, target, at);
+        return ifWorthIt(encode(source, from, length, target, at), length);
+    }
+
+    /** Like {@link #compress} of {@link #ZSTD}, for work that competes with clients for the processors. */
+    public static int compressQuickly(byte[] source, int from, int length, byte[] target, int at) {
+        return ifWorthIt(Zstd.encode(source, from, length, target, at, Zstd.QUICK_LEVEL), length);
+    }
+
+    private static int ifWorthIt(int compressed, int length) {
         return compressed <= length - Math.ceilDiv(length, LEAST_SAVING) ? compressed : 0;
     }
 

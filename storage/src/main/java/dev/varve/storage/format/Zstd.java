@@ -14,7 +14,10 @@ import java.nio.ByteBuffer;
 final class Zstd {
 
     /** The library's default. Higher levels cost more time than they save bytes. */
-    private static final int LEVEL = 3;
+    static final int LEVEL = 3;
+
+    /** It takes six tenths of the time of {@link #LEVEL}, and its result is a twentieth larger. */
+    static final int QUICK_LEVEL = 1;
 
     /**
      * Heap arrays up to this size are used in place. The garbage collector, and so every thread, waits while the
@@ -22,8 +25,7 @@ final class Zstd {
      */
     private static final int IN_PLACE_BYTES = 64 << 10;
 
-    private static final ObjectPool<ZstdCompressCtx> COMPRESSORS =
-            new ObjectPool<>(() -> new ZstdCompressCtx().setLevel(LEVEL));
+    private static final ObjectPool<ZstdCompressCtx> COMPRESSORS = new ObjectPool<>(ZstdCompressCtx::new);
     private static final ObjectPool<ZstdDecompressCtx> DECOMPRESSORS = new ObjectPool<>(ZstdDecompressCtx::new);
 
     private Zstd() {}
@@ -32,9 +34,10 @@ final class Zstd {
         return Math.toIntExact(com.github.luben.zstd.Zstd.compressBound(length));
     }
 
-    static int encode(byte[] source, int from, int length, byte[] target, int at) {
+    static int encode(byte[] source, int from, int length, byte[] target, int at, int level) {
         ZstdCompressCtx context = COMPRESSORS.take();
         try {
+            context.setLevel(level);
             return length <= IN_PLACE_BYTES
                     ? context.compressByteArray(target, at, bound(length), source, from, length)
                     : encodeOutside(context, source, from, length, target, at);
