@@ -132,15 +132,15 @@ public final class RedisBench implements Callable<Integer> {
                 workloads.stream().anyMatch(RedisWorkload::isBullMq) ? installBullMq(processes) : List.of();
         Results results = new Results();
         try (ServerStarter starter = new ServerStarter(processes)) {
-            Map<String, RedisLoad> loads = new LinkedHashMap<>();
+            Map<RedisServer, RedisLoad> loads = new LinkedHashMap<>();
             for (RedisServer server : servers) {
                 int port = ServerStarter.freePort();
                 Files.createDirectories(processes.directory().resolve(server.program));
                 Process process = starter.start(server.program, server.command(output.program(), port));
                 starter.await(server.program, () -> isReady(port));
                 RedisLoad load = new RedisLoad(processes, process, port, bullMq);
-                prepare(server, load, workloads);
-                loads.put(server.title, load);
+                prepare(server, load, workloads.stream().filter(server::runs).toList());
+                loads.put(server, load);
             }
             for (int number = 0; number < rounds; number++) {
                 results.add(round(loads, workloads, number));
@@ -185,15 +185,19 @@ public final class RedisBench implements Callable<Integer> {
         }
     }
 
-    private Results.Round round(Map<String, RedisLoad> loads, List<RedisWorkload> workloads, int number)
+    private Results.Round round(Map<RedisServer, RedisLoad> loads, List<RedisWorkload> workloads, int number)
             throws IOException {
         Results.Round round = new Results.Round(Machine.busyShare());
-        List<Map.Entry<String, RedisLoad>> order = new ArrayList<>(loads.entrySet());
+        List<Map.Entry<RedisServer, RedisLoad>> order = new ArrayList<>(loads.entrySet());
         Collections.rotate(order, number);
         for (RedisWorkload workload : workloads) {
             console.say("round " + (number + 1) + " of " + rounds + ": " + workload.title());
-            order.forEach(each ->
-                    round.add(workload.id(), each.getKey(), each.getValue().run(workload, seconds)));
+            for (Map.Entry<RedisServer, RedisLoad> each : order) {
+                if (each.getKey().runs(workload)) {
+                    round.add(
+                            workload.id(), each.getKey().title, each.getValue().run(workload, seconds));
+                }
+            }
         }
         return round;
     }
@@ -237,6 +241,9 @@ public final class RedisBench implements Callable<Integer> {
     }
 
     private static String cell(Results results, RedisWorkload workload, RedisServer server) {
+        if (!server.runs(workload)) {
+            return "does not run";
+        }
         ToDoubleFunction<String> median = figure -> results.median(new Series(workload.id(), server.title, figure));
         return String.format(
                 Locale.ROOT,

@@ -19,6 +19,11 @@ enum RedisServer {
         this.program = program;
     }
 
+    /** BullMQ trims streams with {@code MAXLEN ~}, which Kvrocks refuses. */
+    boolean runs(RedisWorkload workload) {
+        return this != KVROCKS || !workload.isBullMq();
+    }
+
     /** Returns the command that starts the server in a directory, which is named as its program. */
     List<String> command(Path varve, int port) {
         String peer = "--bind 127.0.0.1 --port " + port + " --dir " + program;

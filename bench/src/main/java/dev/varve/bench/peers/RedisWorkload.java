@@ -42,7 +42,7 @@ record RedisWorkload(
             collection("HSET", KEYS, "HSET hash f:# VALUE"),
             collection("SADD", KEYS, "SADD set m:#"),
             collection("LPUSH with RPOP", KEYS, "LPUSH list VALUE", "RPOP list"),
-            collection("XADD", KEYS, "XADD stream MAXLEN ~ 100000 * f VALUE"),
+            collection("XADD", KEYS, "XADD stream * f VALUE"),
             collection("ZADD among a million members", MEMBERS, "ZADD board # m:#"),
             collection("HGET", KEYS, "HGET user:# f3"),
             collection("HGETALL of ten fields", KEYS, "HGETALL user:#"),
