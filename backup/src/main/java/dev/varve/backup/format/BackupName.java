@@ -46,7 +46,7 @@ public record BackupName(Instant time, long incarnation, long revision) implemen
         return HexFormat.of().toHexDigits(incarnation);
     }
 
-    /** Formats a revision as {@code ETag} and watches show it. */
+    /** Formats a revision. {@code ETag} and watches show the same text without its leading zeros. */
     public static String revisionText(long incarnation, long revision) {
         return incarnationText(incarnation) + "-" + revision;
     }

@@ -40,8 +40,8 @@ public sealed interface Moment {
         if (backup != null) {
             return new OfBackup(backup);
         }
-        // An ETag has the revision in quotes.
-        Matcher parts = Pattern.compile("(?i)(before:)?(\"?)([0-9a-f]{16})-(\\d{1,18})\\2")
+        // An ETag has the revision in quotes, and its incarnation without leading zeros. A date has at most 8 digits.
+        Matcher parts = Pattern.compile("(?i)(before:)?(\"?)([0-9a-f]{9,16})-(\\d{1,18})\\2")
                 .matcher(text);
         if (!parts.matches()) {
             return new AtTime(time(text));

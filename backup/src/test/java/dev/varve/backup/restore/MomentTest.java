@@ -35,11 +35,26 @@ class MomentTest {
     }
 
     @Test
+    void headersAndWatchesLeaveOutTheLeadingZerosOfAnIncarnation() {
+        Moment expected = new Moment.AtRevision(0x00bf7d7f6e76e83aL, 14);
+        assertThat(Moment.parse("bf7d7f6e76e83a-14")).isEqualTo(expected);
+        assertThat(Moment.parse("00bf7d7f6e76e83a-14")).isEqualTo(expected);
+        assertThat(Moment.parse("before:\"bf7d7f6e76e83a-15\"")).isEqualTo(expected);
+    }
+
+    @Test
     void anythingElseIsRefusedWithWhatIsExpected() {
         assertThatThrownBy(() -> Moment.parse("2026-12-23 10:00:00")).hasMessageContaining("has no time zone");
         assertThatThrownBy(() -> Moment.parse("before:677b0bfd6bec8399-0")).hasMessageContaining("no state before");
         for (String text : List.of(
-                "", "812", "2026-12-23", "2026-02-30T10:00:00Z", "yesterday", "677b0bfd6bec8399-" + "9".repeat(30))) {
+                "",
+                "812",
+                "2026-12",
+                "20261223-1000",
+                "2026-12-23",
+                "2026-02-30T10:00:00Z",
+                "yesterday",
+                "677b0bfd6bec8399-" + "9".repeat(30))) {
             assertThatThrownBy(() -> Moment.parse(text)).as(text).hasMessageContaining("is not a moment");
         }
     }

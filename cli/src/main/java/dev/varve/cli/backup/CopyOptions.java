@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 /** The options of the commands that make backups. */
 final class CopyOptions {
 
-    private static final Pattern INCARNATION = Pattern.compile("[0-9a-fA-F]{16}");
+    private static final Pattern INCARNATION = Pattern.compile("[0-9a-fA-F]{1,16}");
 
     @Option(
             names = "--accept",
@@ -57,8 +57,9 @@ final class CopyOptions {
     Destination destination(Repository repository, @Nullable ObjectCipher cipher) {
         String text = accepted.strip();
         if (!text.isEmpty() && !INCARNATION.matcher(text).matches()) {
-            throw new Usage("--accept is '" + accepted + "', but an incarnation has 16 hexadecimal digits, such as"
-                    + " 677b0bfd6bec8399. 'varve status' shows it.");
+            throw new Usage(
+                    "--accept is '" + accepted + "', but an incarnation has up to 16 hexadecimal digits, such as"
+                            + " 677b0bfd6bec8399. 'varve status' shows it.");
         }
         return new Destination(
                 repository,
