@@ -88,12 +88,32 @@ public final class StoreReader {
     @Nullable
     Stored read(int keyspace, byte[] key, long revision, boolean resident, Predicate<IndexEntry> wantsValue) {
         requireOpen();
-        IndexEntry entry;
         try {
-            entry = state.read(keyspace, key, revision, resident, wantsValue);
+            return stored(keyspace, state.read(keyspace, key, revision, resident, wantsValue), wantsValue);
         } catch (IOException e) {
             throw failure(e);
         }
+    }
+
+    /** Starts point reads that all see the revision that is visible now. The caller must close the result soon. */
+    public MomentKeys moment() {
+        requireOpen();
+        return new MomentKeys(this, state.moment());
+    }
+
+    /** See {@link MomentKeys}. */
+    @Nullable
+    Stored read(
+            StateMachine.Moment moment, int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
+        requireOpen();
+        try {
+            return stored(keyspace, moment.read(keyspace, key, resident, wantsValue), wantsValue);
+        } catch (IOException e) {
+            throw failure(e);
+        }
+    }
+
+    private @Nullable Stored stored(int keyspace, @Nullable IndexEntry entry, Predicate<IndexEntry> wantsValue) {
         if (entry != null && entry.isCold()) {
             return Stored.COLD;
         }

@@ -20,7 +20,12 @@ final class StoredKeyReader implements StoredKeys {
 
     @Override
     public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
-        return read(Frames.USER, key, resident, entry -> entry.attributes() || entry.valueLength() <= lengthMax);
+        return read(Frames.USER, key, resident, headOrUpTo(lengthMax));
+    }
+
+    /** Selects the values that {@link #key} reads. */
+    static Predicate<IndexEntry> headOrUpTo(int lengthMax) {
+        return entry -> entry.attributes() || entry.valueLength() <= lengthMax;
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
@@ -63,7 +64,7 @@ public final class StateMachine implements Closeable {
     private final StoreDirectory directory;
     private final LogOwner owner;
     private final Log log;
-    private final BlockCache cache;
+    private final KeyCache keys;
     private final VersionSet versions;
     private final Applier applier;
     private final VisibleState visible;
@@ -85,16 +86,17 @@ public final class StateMachine implements Closeable {
         ManifestState found = directory.manifest().state();
         Environment environment = directory.environment();
         SegmentSet segments = new SegmentSet();
-        this.cache = new BlockCache(options.cacheBytes(), Runtime.getRuntime().maxMemory() / FILTERS_DIVISOR);
+        this.keys = new KeyCache(options.cacheBytes(), Runtime.getRuntime().maxMemory() / FILTERS_DIVISOR);
+        BlockCache cache = keys.blocks();
         Function<TableInfo, TableReader> tables =
                 info -> new TableReader(environment.files(), directory.path(), found.storeId(), info, segments, cache);
         List<TableReader> known = found.tables().stream().map(tables).toList();
         this.versions = new VersionSet(options.memtableBytes(), Levels.of(known, found.levels()));
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
         ValueReader values = new ValueReader(segments);
-        this.visible = new VisibleState(versions, snapshots, values);
-        this.applier =
-                new Applier(options, versions, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
+        this.visible = new VisibleState(versions, snapshots, values, keys);
+        this.applier = new Applier(
+                options, versions, keys, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
         MergePacer mergePacer = new MergePacer(environment.ticker());
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
@@ -290,7 +292,8 @@ public final class StateMachine implements Closeable {
     }
 
     /**
-     * Like {@link #get}, but returns the entry of the index, and reads its value only if that is wanted.
+     * Like {@link #get}, but returns the entry of the index, and reads its value only if that is wanted. The
+     * entry may lack its position and checksum.
      *
      * @return null if there is no such key; {@link IndexEntry#COLD} if {@code resident} is set and the device is needed
      */
@@ -303,6 +306,46 @@ public final class StateMachine implements Closeable {
             readFailed(e);
             throw e;
         }
+    }
+
+    /** Reads keys as of one visible revision. One thread uses it, and closes it soon. */
+    public final class Moment implements AutoCloseable {
+
+        private final VisibleState.View view = visible.acquire();
+        private boolean released;
+
+        private Moment() {}
+
+        public long revision() {
+            return view.revision();
+        }
+
+        /** Like {@link StateMachine#read}. */
+        public @Nullable IndexEntry read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue)
+                throws IOException {
+            if (released) {
+                throw new IllegalStateException("the reads of revision " + revision() + " have been closed");
+            }
+            try {
+                return visible.read(view, keyspace, key, resident, wantsValue);
+            } catch (IOException e) {
+                readFailed(e);
+                throw e;
+            }
+        }
+
+        @Override
+        public void close() {
+            if (!released) {
+                released = true;
+                visible.release(view);
+            }
+        }
+    }
+
+    /** Holds the visible revision with its memtables and files. This takes no lock, unlike {@link #openSnapshot}. */
+    public Moment moment() {
+        return new Moment();
     }
 
     /** Notes the damage that any reader has met, also one of system data, so that it is repaired. */
@@ -464,7 +507,12 @@ public final class StateMachine implements Closeable {
 
     /** Figures about the block cache. */
     public BlockCache.Figures cache() {
-        return cache.figures();
+        return keys.blocks().figures();
+    }
+
+    /** Figures about the cache of hot keys. */
+    public KeyCache.Figures keyCache() {
+        return keys.figures();
     }
 
     // ----------------------------------------------------------------------------------------------------- health

@@ -1,8 +1,10 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.index.BloomFilter;
+import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.versions.RangeCover;
 import dev.varve.storage.versions.RangeLengths;
@@ -33,6 +35,7 @@ final class VisibleState implements Closeable {
     private final VersionSet versions;
     private final SnapshotRegistry snapshots;
     private final ValueReader values;
+    private final KeyCache keys;
     private final ValueFetcher fetcher;
     private final RangeLengths rangeLengths = new RangeLengths();
 
@@ -45,10 +48,11 @@ final class VisibleState implements Closeable {
     /** True if there may be such threads. Each sets it before it looks at the revision. */
     private volatile boolean awaited;
 
-    VisibleState(VersionSet versions, SnapshotRegistry snapshots, ValueReader values) {
+    VisibleState(VersionSet versions, SnapshotRegistry snapshots, ValueReader values, KeyCache keys) {
         this.versions = versions;
         this.snapshots = snapshots;
         this.values = values;
+        this.keys = keys;
         this.fetcher = new ValueFetcher(values);
     }
 
@@ -86,44 +90,100 @@ final class VisibleState implements Closeable {
         return revision;
     }
 
+    /** An acquired version, and a visible revision that it has completely. */
+    record View(Version version, long revision) {}
+
+    /** Acquires the current version. The caller must {@link #release} the result. */
+    View acquire() {
+        while (true) {
+            Version version = versions.acquire();
+            long visible = revision;
+            if (version.equals(versions.current())) {
+                return new View(version, visible);
+            }
+            versions.release(version); // What is visible by now may be in the next version only.
+        }
+    }
+
+    void release(View view) {
+        versions.release(view.version);
+    }
+
     /** See {@link StateMachine#read}. */
     @Nullable
     IndexEntry read(int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
         byte[] indexKey = IndexKey.of(keyspace, key);
-        Version version = versions.acquire();
-        long visible = revision;
-        if (!version.equals(versions.current())) { // What is visible by now may be in the next version only.
-            versions.release(version);
-            return read(keyspace, key, maxRevision, resident, wantsValue);
+        long hash = BloomFilter.hash(indexKey, indexKey.length);
+        Version seen = versions.current();
+        IndexEntry entry = keys.get(indexKey, hash, Math.min(maxRevision, revision), seen.number(), wantsValue);
+        if (entry != null && (entry.kind() != EntryKind.POINTER || !wantsValue.test(entry))) {
+            requireKept(maxRevision);
+            return entry.isTombstone() ? null : entry;
         }
+        View view = acquire();
         try {
-            IndexEntry entry = find(version, indexKey, Math.min(maxRevision, visible), resident);
-            if (maxRevision != Long.MAX_VALUE) {
-                snapshots.requireKept(maxRevision);
+            if (entry == null || !view.version.equals(seen)) {
+                entry = search(view, indexKey, hash, maxRevision, resident, wantsValue);
             }
-            if (entry == null || entry.isTombstone()) {
-                return null;
-            }
-            if (entry.isCold() || !wantsValue.test(entry)) {
-                return entry;
-            }
-            if (resident && entry.valueLength() > RESIDENT_BYTES_MAX) {
-                return IndexEntry.COLD;
-            }
-            if (entry.value() != null) {
-                return entry;
-            }
-            byte[] value = values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
-            return value == null ? IndexEntry.COLD : entry.withValue(value);
+            requireKept(maxRevision);
+            return withValue(key, entry, resident, wantsValue);
         } finally {
-            versions.release(version);
+            release(view);
         }
     }
 
-    private static @Nullable IndexEntry find(Version version, byte[] indexKey, long maxRevision, boolean resident)
+    /** See {@link StateMachine.Moment#read}. */
+    @Nullable
+    IndexEntry read(View view, int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
-        IndexEntry entry = newest(version, indexKey, maxRevision, resident);
+        byte[] indexKey = IndexKey.of(keyspace, key);
+        long hash = BloomFilter.hash(indexKey, indexKey.length);
+        IndexEntry entry = keys.get(indexKey, hash, view.revision, view.version.number(), wantsValue);
+        if (entry == null) {
+            entry = search(view, indexKey, hash, Long.MAX_VALUE, resident, wantsValue);
+        }
+        return withValue(key, entry, resident, wantsValue);
+    }
+
+    private void requireKept(long maxRevision) throws IOException {
+        if (maxRevision != Long.MAX_VALUE) {
+            snapshots.requireKept(maxRevision);
+        }
+    }
+
+    /** Searches memtables and tables, and offers the result to the cache if it is that of the visible revision. */
+    private @Nullable IndexEntry search(
+            View view, byte[] indexKey, long hash, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
+            throws IOException {
+        IndexEntry entry = find(view.version, indexKey, hash, Math.min(maxRevision, view.revision), resident);
+        if (maxRevision >= view.revision && (entry == null || !entry.isCold())) {
+            boolean wanted = entry != null && !entry.isTombstone() && wantsValue.test(entry);
+            keys.offer(indexKey, hash, entry, wanted, view.revision, view.version.number());
+        }
+        return entry;
+    }
+
+    /** Follows the pointer of an entry if its value is wanted. The caller holds a version that has the entry. */
+    private @Nullable IndexEntry withValue(
+            byte[] key, @Nullable IndexEntry entry, boolean resident, Predicate<IndexEntry> wantsValue)
+            throws IOException {
+        if (entry == null || entry.isTombstone()) {
+            return null;
+        }
+        if (entry.isCold() || entry.value() != null || !wantsValue.test(entry)) {
+            return entry;
+        }
+        if (resident && entry.valueLength() > RESIDENT_BYTES_MAX) {
+            return IndexEntry.COLD;
+        }
+        byte[] value = values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
+        return value == null ? IndexEntry.COLD : entry.withValue(value);
+    }
+
+    private static @Nullable IndexEntry find(
+            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
+        IndexEntry entry = newest(version, indexKey, hash, maxRevision, resident);
         RangeCover ranges = version.ranges();
         if (entry == null || ranges.isEmpty() || entry.isCold()) {
             return entry;
@@ -135,9 +195,8 @@ final class VisibleState implements Closeable {
         return tombstone > entry.revision() ? null : entry;
     }
 
-    private static @Nullable IndexEntry newest(Version version, byte[] indexKey, long maxRevision, boolean resident)
-            throws IOException {
-        long hash = BloomFilter.hash(indexKey, indexKey.length);
+    private static @Nullable IndexEntry newest(
+            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
         IndexEntry entry = version.active().get(indexKey, hash, maxRevision);
         for (int i = 0; entry == null && i < version.frozen().size(); i++) {
             entry = version.frozen().get(i).memtable().get(indexKey, hash, maxRevision);

@@ -34,6 +34,9 @@ import org.slf4j.LoggerFactory;
  * write nothing but the hit count. So any number of them read one block without slowing each other down, and none keeps
  * a frame from being reused.
  *
+ * <p><b>Lent frames.</b> The {@link KeyCache} keeps its pages in frames of this cache. Such a frame joins the main
+ * queue, and is evicted like a block.
+ *
  * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is freed when the store is no longer reachable, so
  * never under a reader. Besides the frame, a block takes about 80 bytes of heap.
  *
@@ -78,6 +81,9 @@ public final class BlockCache {
     /** The next frame in the chain, or -1. */
     private static final int NEXT = 3;
 
+    /** The file of a lent frame. No table has this id. */
+    private static final long LENT = -1;
+
     private static final VarHandle LONGS = MethodHandles.arrayElementVarHandle(long[].class);
     private static final VarHandle INTS = MethodHandles.arrayElementVarHandle(int[].class);
 
@@ -117,6 +123,16 @@ public final class BlockCache {
 
     /** Number of ghosts so far. Guarded by this. */
     private int ghostTime;
+
+    /** Guarded by this. */
+    private Borrower borrower = frame -> {};
+
+    /** The one user of lent frames. */
+    interface Borrower {
+
+        /** A frame is about to be reused. Called under the monitor of the cache. */
+        void evicted(int frame);
+    }
 
     /**
      * Metrics of the cache.
@@ -176,10 +192,7 @@ public final class BlockCache {
             int at = FIELDS * frame;
             long state = (long) LONGS.getAcquire(frames, at + STATE);
             if (frames[at + FILE] == file && frames[at + OFFSET] == offset && ((state >>> 32) & 1) == 0) {
-                int count = counts[frame];
-                if (count < MAX_HITS) {
-                    counts[frame] = (byte) (count + 1);
-                }
+                hit(frame);
                 hits.increment();
                 return (state & HIGH_HALF) | frame;
             }
@@ -187,6 +200,14 @@ public final class BlockCache {
         }
         misses.increment();
         return NONE;
+    }
+
+    /** Counts a hit of a frame, for eviction. */
+    void hit(int frame) {
+        int count = counts[frame];
+        if (count < MAX_HITS) {
+            counts[frame] = (byte) (count + 1);
+        }
     }
 
     /** True if everything that was read from the ticket's frame so far belonged to the requested block. */
@@ -272,6 +293,20 @@ public final class BlockCache {
         (takeGhost(hash) ? main : small).add(frame);
     }
 
+    /** Lends a frame until it is evicted. Returns its number, or a negative one if there is none. */
+    synchronized int lend(Borrower to) {
+        borrower = to;
+        int frame = freeFrame();
+        if (frame < 0) {
+            return frame;
+        }
+        invalidate(frame);
+        frames[FIELDS * frame + FILE] = LENT;
+        counts[frame] = 0;
+        main.add(frame);
+        return frame;
+    }
+
     private boolean contains(int slot, long file, long offset) {
         for (int frame = heads[slot] - 1; frame >= 0; frame = (int) frames[FIELDS * frame + NEXT]) {
             if (frames[FIELDS * frame + FILE] == file && frames[FIELDS * frame + OFFSET] == offset) {
@@ -308,13 +343,19 @@ public final class BlockCache {
 
     private void fill(int frame, long file, long offset, ByteBuffer block) {
         int at = FIELDS * frame;
-        int stamp = (int) (frames[at + STATE] >>> 32);
-        LONGS.setOpaque(frames, at + STATE, (stamp + 1L) << 32);
-        VarHandle.releaseFence(); // A reader that sees any of the following bytes also sees the odd stamp.
+        long stamp = invalidate(frame);
         frames[at + FILE] = file;
         frames[at + OFFSET] = offset;
         memory(frame >>> CHUNK_SHIFT).put(frameOf(frame), block, block.position(), block.remaining());
-        LONGS.setRelease(frames, at + STATE, ((stamp + 2L) << 32) | block.remaining());
+        LONGS.setRelease(frames, at + STATE, ((stamp + 1) << 32) | block.remaining());
+    }
+
+    /** Makes the stamp of a frame odd, and returns it. The stamp of a lent frame stays odd. */
+    private long invalidate(int frame) {
+        long stamp = (frames[FIELDS * frame + STATE] >>> 32) | 1;
+        LONGS.setOpaque(frames, FIELDS * frame + STATE, stamp << 32);
+        VarHandle.releaseFence(); // A reader that sees any later bytes of the frame also sees the odd stamp.
+        return stamp;
     }
 
     private void link(int slot, int frame) {
@@ -361,8 +402,13 @@ public final class BlockCache {
     }
 
     private int dropped(int frame) {
-        unlink(frame);
-        usedBytes -= (int) frames[FIELDS * frame + STATE];
+        int at = FIELDS * frame;
+        if (frames[at + FILE] == LENT) {
+            borrower.evicted(frame);
+        } else {
+            unlink(frame);
+            usedBytes -= (int) frames[at + STATE];
+        }
         return frame;
     }
 

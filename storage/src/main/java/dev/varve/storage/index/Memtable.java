@@ -7,6 +7,8 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -124,12 +126,14 @@ public final class Memtable {
     private long seed = 0x9E3779B97F4A7C15L;
     private int count;
     private int rowCount;
-    private volatile int entries;
+
+    /** The counters are set with release semantics. A volatile write would wait for the cache misses of the node. */
+    private final AtomicInteger entries = new AtomicInteger();
 
     /** Counted after {@link #entries}, unless nobody reads the memtable yet. */
-    private volatile int rows;
+    private final AtomicInteger rows = new AtomicInteger();
 
-    private volatile long usedBytes;
+    private final AtomicLong usedBytes = new AtomicLong();
     private volatile RangeTombstones rangeTombstones = RangeTombstones.NONE;
     private long rangeKeyBytes;
     private volatile boolean slow;
@@ -259,13 +263,16 @@ public final class Memtable {
                         (checksum & 0xffffffffL) | (kind & 0xffL) << 32 | (long) height << 40 | (long) flags << 48)
                 .put(offset + KEY, indexKey, 0, keyLength);
         if (inline > 0 && value != null) {
-            buffer.put(offset + KEY + keyLength, value.duplicate().clear(), valueOffset, inline);
+            ByteBuffer source = value.limit() >= valueOffset + inline
+                    ? value
+                    : value.duplicate().clear();
+            buffer.put(offset + KEY + keyLength, source, valueOffset, inline);
         }
         if (deadlineMicros != 0) {
             buffer.putLong(offset + KEY + keyLength + inline, deadlineMicros);
         }
         used = at + size;
-        usedBytes = used;
+        usedBytes.setRelease(used);
         long hash = BloomFilter.hash(indexKey, keyLength);
         filter[word(hash)] |= bits(hash);
         long link = digests.of(indexKey, keyLength) << NODE_BITS | at >>> 3;
@@ -277,7 +284,7 @@ public final class Memtable {
             unlinked[unlinkedCount++] = link;
         }
         if (IndexKey.isRow(indexKey, keyLength)) {
-            rows = ++rowCount;
+            rows.setRelease(++rowCount);
         }
         return true;
     }
@@ -314,7 +321,7 @@ public final class Memtable {
             buffer.putLong((int) linkAt(path[level], level), 0L);
         }
         count = unlinkedCount;
-        entries = count;
+        entries.setRelease(count);
         unlinked = null;
         unlinkedCount = 0;
     }
@@ -352,7 +359,7 @@ public final class Memtable {
         for (int level = 0; level < height; level++) {
             LINK.setRelease(memory, linkAt(path[level], level), link);
         }
-        entries = ++count;
+        entries.setRelease(++count);
     }
 
     private int randomHeight() {
@@ -571,13 +578,13 @@ public final class Memtable {
 
     /** The number of entries. */
     public int entries() {
-        return entries;
+        return entries.get();
     }
 
     /** The number of entries that are no rows of collections. It may be too high while one is added. */
     public int keyEntries() {
-        int rowsSeen = rows;
-        return entries - rowsSeen;
+        int rowsSeen = rows.get();
+        return entries.get() - rowsSeen;
     }
 
     KeyDigests digests() {
@@ -586,7 +593,7 @@ public final class Memtable {
 
     /** Bytes in use. */
     public long usedBytes() {
-        return usedBytes;
+        return usedBytes.get();
     }
 
     /** The memory, for reuse by another memtable when nobody reads this one any more. */

@@ -8,7 +8,9 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.EntryKind;
+import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.log.LogPosition;
 import java.io.IOException;
@@ -28,6 +30,7 @@ public final class Applier {
 
     private final StateOptions options;
     private final VersionSet versions;
+    private final KeyCache keys;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
 
@@ -56,14 +59,21 @@ public final class Applier {
     private int keyLength;
 
     /**
+     * @param keys learns of every change
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
      * @param onSystem called before a frame is applied that is no plain change of a user's key
      */
     public Applier(
-            StateOptions options, VersionSet versions, Applied begin, Runnable onFreeze, SystemListener onSystem) {
+            StateOptions options,
+            VersionSet versions,
+            KeyCache keys,
+            Applied begin,
+            Runnable onFreeze,
+            SystemListener onSystem) {
         this.options = options;
         this.versions = versions;
+        this.keys = keys;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
         this.applied = begin;
@@ -142,6 +152,7 @@ public final class Applier {
      * @param saltedWith id of the segment if the checksums are salted, as on disk; else 0
      */
     private void writes(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
+        keys.beginWrites(entry.firstRevision());
         long revision = entry.firstRevision() - 1;
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
@@ -195,11 +206,30 @@ public final class Applier {
         boolean put = frames.kind() == FrameKind.PUT;
         boolean inline = put && frames.valueLength() <= options.inlineValueBytes();
         byte kind = !put ? EntryKind.TOMBSTONE : inline ? EntryKind.INLINE : EntryKind.POINTER;
+        boolean cached = keys.mayHold(key, keyLength); // Asked first: its cache miss overlaps those of the memtable.
         if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
             freeze(recordPosition, Memtable.bytesFor(keyLength, inline ? frames.valueLength() : 0));
             if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
                 throw new IllegalStateException("an entry does not fit into an empty memtable");
             }
+        }
+        if (cached) {
+            IndexEntry entry = new IndexEntry(
+                    kind,
+                    revision,
+                    framePosition,
+                    frames.valueLength(),
+                    checksum,
+                    null,
+                    put ? frames.deadlineMicros() : 0,
+                    frames.hasAttributes());
+            keys.update(
+                    key,
+                    keyLength,
+                    entry,
+                    frames.payload(),
+                    frames.valueOffset(),
+                    versions.current().number());
         }
     }
 
@@ -220,8 +250,11 @@ public final class Applier {
     private void addRange(int keyspace, byte[] from, byte[] to, long revision, long recordPosition) {
         byte[] start = IndexKey.of(keyspace, from);
         byte[] end = to.length == 0 ? IndexKey.endOf(keyspace) : IndexKey.of(keyspace, to);
-        if (Arrays.compareUnsigned(start, end) >= 0
-                || versions.current().active().addRangeTombstone(start, end, revision)) {
+        if (Arrays.compareUnsigned(start, end) >= 0) {
+            return;
+        }
+        keys.deleteRange(start, end, revision);
+        if (versions.current().active().addRangeTombstone(start, end, revision)) {
             return;
         }
         freeze(recordPosition, 0);

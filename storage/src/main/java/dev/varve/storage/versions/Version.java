@@ -3,6 +3,7 @@ package dev.varve.storage.versions;
 import dev.varve.storage.index.Memtable;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The memtables and tables of one moment. Immutable, except that the active memtable grows. Reference-counted: its
@@ -10,6 +11,9 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 public final class Version {
 
+    private static final AtomicLong NUMBERS = new AtomicLong();
+
+    private final long number = NUMBERS.incrementAndGet();
     private final Memtable active;
     private final List<Frozen> frozen;
     private final Levels tables;
@@ -34,6 +38,11 @@ public final class Version {
         this.frozen = List.copyOf(frozen);
         this.tables = tables;
         this.ranges = new RangeCover(active, frozen, tables);
+    }
+
+    /** A number that no other version has. */
+    public long number() {
+        return number;
     }
 
     public Memtable active() {

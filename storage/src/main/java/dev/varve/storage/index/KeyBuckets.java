@@ -1,0 +1,129 @@
+package dev.varve.storage.index;
+
+import dev.varve.storage.io.LazyMemory;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.lang.invoke.VarHandle;
+
+/**
+ * The hash table of the {@link KeyCache}, outside the heap. A bucket is one cache line: a sequence number and seven
+ * slots. Buckets and slots are addressed by their offset.
+ *
+ * <pre>
+ * slot := tag (23 bits of the hash)  credit (2 bits)  place of the record (39 bits)        0 if the slot is free
+ * </pre>
+ *
+ * <p>The sequence number is a seqlock for the slots and their records: it is odd while they change. Keys with the same
+ * bucket only displace each other, so no choice of keys makes a lookup longer.
+ *
+ * <p>Thread safety: one thread at a time changes buckets. Any thread reads them and calls {@link #renew}.
+ */
+final class KeyBuckets {
+
+    static final int BUCKET_BYTES = 64;
+
+    /** The result of a search that finds no slot. No slot has this offset. */
+    static final long NONE = 0;
+
+    private static final int PLACE_BITS = 39;
+    private static final long ONE_CREDIT = 1L << PLACE_BITS;
+    private static final long FULL_CREDIT = 3 * ONE_CREDIT;
+    private static final int TAG_SHIFT = PLACE_BITS + 2;
+    private static final VarHandle LONG = ValueLayout.JAVA_LONG.varHandle();
+
+    private final MemorySegment memory;
+    private final long count;
+
+    KeyBuckets(int count) {
+        this.count = count;
+        this.memory = LazyMemory.allocate((long) count * BUCKET_BYTES);
+    }
+
+    long bucket(long hash) {
+        return (((hash >>> 32) * count) >>> 32) * BUCKET_BYTES;
+    }
+
+    private static long tag(long hash) {
+        return (hash | 1) << TAG_SHIFT;
+    }
+
+    /** Starts a read. The result is odd if the bucket is being changed. */
+    long sequence(long bucket) {
+        return (long) LONG.getVolatile(memory, bucket);
+    }
+
+    /** True if the bucket and its records have not changed since {@link #sequence} returned an even number. */
+    boolean holds(long bucket, long sequence) {
+        VarHandle.acquireFence();
+        return (long) LONG.getOpaque(memory, bucket) == sequence;
+    }
+
+    void beginChange(long bucket) {
+        LONG.setOpaque(memory, bucket, get(bucket) + 1);
+        VarHandle.releaseFence(); // A reader that sees any of the changes also sees the odd number.
+    }
+
+    void endChange(long bucket) {
+        LONG.setRelease(memory, bucket, get(bucket) + 1);
+    }
+
+    long get(long slot) {
+        return (long) LONG.getAcquire(memory, slot);
+    }
+
+    /** The first slot with the tag of a hash, or {@link #NONE}. A bucket never has a tag twice. */
+    long find(long bucket, long hash) {
+        long tag = tag(hash);
+        for (long slot = bucket + Long.BYTES; slot < bucket + BUCKET_BYTES; slot += Long.BYTES) {
+            if ((get(slot) ^ tag) >>> TAG_SHIFT == 0) {
+                return slot;
+            }
+        }
+        return NONE;
+    }
+
+    /** A free slot. If there is none, the slot with the least credit; then all slots lose one credit. */
+    long victim(long bucket) {
+        long victim = bucket + Long.BYTES;
+        for (long slot = victim; slot < bucket + BUCKET_BYTES; slot += Long.BYTES) {
+            if (get(slot) == 0) {
+                return slot;
+            }
+            victim = (get(slot) & FULL_CREDIT) < (get(victim) & FULL_CREDIT) ? slot : victim;
+        }
+        for (long slot = bucket + Long.BYTES; slot < bucket + BUCKET_BYTES; slot += Long.BYTES) {
+            spend(slot);
+        }
+        return victim;
+    }
+
+    /** The place of the record, from the contents of its slot. */
+    static long place(long contents) {
+        return contents & (ONE_CREDIT - 1);
+    }
+
+    void set(long slot, long hash, long place) {
+        LONG.setRelease(memory, slot, tag(hash) | FULL_CREDIT | place);
+    }
+
+    void free(long slot) {
+        LONG.setRelease(memory, slot, 0L);
+    }
+
+    /** Takes one credit from a slot; false if it has none. */
+    boolean spend(long slot) {
+        long contents = get(slot);
+        if ((contents & FULL_CREDIT) == 0) {
+            return false;
+        }
+        LONG.setRelease(memory, slot, contents - ONE_CREDIT);
+        return true;
+    }
+
+    /** Restores the full credit of a slot, unless its contents have changed. */
+    void renew(long slot, long contents) {
+        if ((contents & FULL_CREDIT) != FULL_CREDIT) {
+            var _ = LONG.compareAndSet(memory, slot, contents, contents | FULL_CREDIT);
+        }
+    }
+}

@@ -1,0 +1,334 @@
+package dev.varve.storage.index;
+
+import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The newest entries of hot keys, found in constant time. A hash table ({@link KeyBuckets}) points to records
+ * ({@link KeyRecord}) in pages. The pages are frames of the {@link BlockCache}, so keys and blocks share one budget and
+ * one policy of eviction.
+ *
+ * <p><b>Invariant:</b> a record has the newest applied entry of its key, unless a {@linkplain RangeFloors floor} is
+ * above it. A tombstone stands for an absent key.
+ *
+ * <ul>
+ * <li>Only reads add keys, and only if nothing has been applied after the revision that they have read.
+ * <li>A write updates the record of its key before it becomes visible. The fourth write without a read drops the key,
+ * so keys that are only written cost one look at a bucket.
+ * <li>A reader takes its revision first, and ignores a record with a newer one.
+ * <li>Values move. So a pointer counts only in the version of the store in which it was found.
+ * </ul>
+ *
+ * <p>Thread safety: one thread at a time reports writes; any thread reads and offers. A hit takes no lock. Changes take
+ * the monitor of the block cache, which may evict a page whenever it adds a block.
+ */
+public final class KeyCache {
+
+    /** The hash table takes this part of the memory. */
+    private static final int TABLE_DIVISOR = 16;
+
+    /** A smaller cache has two buckets. */
+    private static final long SMALL_BYTES = 64 << 10;
+
+    private static final int BUCKETS_MAX = 1 << 21;
+
+    /** One in 2^n misses is added while keys are being evicted, or if the key is absent. */
+    private static final int SAMPLE_BITS = 2;
+
+    /** Upper limit of {@link #pressure}. */
+    private static final int PRESSURE_MAX = 1 << 12;
+
+    private static final int PAGE_BYTES = BlockCache.FRAME_BYTES;
+
+    private final BlockCache blocks;
+    private final KeyBuckets buckets;
+    private final RangeFloors floors = new RangeFloors();
+    private final LongAdder hits = new LongAdder();
+    private final LongAdder misses = new LongAdder();
+    private final BlockCache.Borrower borrower = this::evicted;
+
+    /** Guarded by {@link #blocks}. */
+    private final byte[] evictedKey = new byte[KeyRecord.KEY_BYTES_MAX];
+
+    /** The first revision of the last log entry whose application has started. */
+    private volatile long written;
+
+    /** False until the first key is offered. */
+    private volatile boolean used;
+
+    /** The page that takes new records, or -1. Guarded by {@link #blocks}. */
+    private int openPage = -1;
+
+    /** Bytes of records in the open page. Guarded by {@link #blocks}. */
+    private int openBytes;
+
+    /** Guarded by {@link #blocks}. */
+    private int pages;
+
+    /** The number of coming misses of which only a sample is added. Threads may lose each other's updates. */
+    private int pressure;
+
+    /** Chooses the sample. Threads may lose each other's updates. */
+    private int sample;
+
+    /**
+     * Metrics of the cache.
+     *
+     * @param hits number of lookups that the cache answered
+     * @param misses number of lookups that it did not
+     * @param bytes bytes of its pages
+     */
+    public record Figures(long hits, long misses, long bytes) {}
+
+    /**
+     * Creates a cache of keys together with its block cache.
+     *
+     * @param bytes memory for the hash table, the pages and the blocks
+     * @param filterBytes see {@link BlockCache#BlockCache(long, long)}
+     */
+    public KeyCache(long bytes, long filterBytes) {
+        int count =
+                bytes < SMALL_BYTES ? 2 : (int) Math.min(BUCKETS_MAX, bytes / TABLE_DIVISOR / KeyBuckets.BUCKET_BYTES);
+        this.buckets = new KeyBuckets(count);
+        this.blocks = new BlockCache(Math.max(0, bytes - (long) count * KeyBuckets.BUCKET_BYTES), filterBytes);
+    }
+
+    /** The cache of blocks that shares the memory. */
+    public BlockCache blocks() {
+        return blocks;
+    }
+
+    /** The current metrics. */
+    public Figures figures() {
+        synchronized (blocks) {
+            return new Figures(hits.sum(), misses.sum(), (long) pages * PAGE_BYTES);
+        }
+    }
+
+    private ByteBuffer page(long place) {
+        return blocks.memory(BlockCache.chunkOf(place / PAGE_BYTES));
+    }
+
+    private static int offset(long place) {
+        return BlockCache.frameOf(place / PAGE_BYTES) + (int) (place & (PAGE_BYTES - 1));
+    }
+
+    // ---------------------------------------------------------------------------------------------------- reading
+
+    /**
+     * Looks up a key.
+     *
+     * @param hash {@link BloomFilter#hash} of the index key
+     * @param revision a revision that was visible before this call
+     * @param version number of the version in which the caller would follow a pointer
+     * @param wantsValue true if the result must have the inline value or the pointer. It may be asked about garbage
+     * @return the entry as of the revision, without its checksum; a tombstone if the key is absent; null for a miss
+     */
+    public @Nullable IndexEntry get(
+            byte[] indexKey, long hash, long revision, long version, Predicate<IndexEntry> wantsValue) {
+        IndexEntry entry = used ? read(indexKey, hash, revision, version, wantsValue) : null;
+        (entry == null ? misses : hits).increment();
+        return entry;
+    }
+
+    private @Nullable IndexEntry read(
+            byte[] indexKey, long hash, long revision, long version, Predicate<IndexEntry> wantsValue) {
+        long bucket = buckets.bucket(hash);
+        long sequence = buckets.sequence(bucket);
+        long slot = buckets.find(bucket, hash);
+        long contents = slot == KeyBuckets.NONE ? 0 : buckets.get(slot);
+        if (contents == 0 || (sequence & 1) != 0) {
+            return null;
+        }
+        long place = KeyBuckets.place(contents);
+        ByteBuffer page = page(place);
+        int at = offset(place);
+        if (!KeyRecord.hasKey(page, at, indexKey, indexKey.length)) {
+            return null;
+        }
+        IndexEntry entry = KeyRecord.entry(page, at);
+        if (entry.revision() > revision || floors.isAbove(indexKey, KeyRecord.noted(page, at))) {
+            return null;
+        }
+        if (!entry.isTombstone() && wantsValue.test(entry)) {
+            entry = KeyRecord.withPayload(page, at, indexKey.length, entry, version);
+        }
+        if (entry == null || !buckets.holds(bucket, sequence)) {
+            return null;
+        }
+        buckets.renew(slot, contents);
+        blocks.hit((int) (place / PAGE_BYTES));
+        return entry;
+    }
+
+    // ---------------------------------------------------------------------------------------------------- filling
+
+    /**
+     * Offers the result of a lookup that the cache has missed. The cache may ignore it.
+     *
+     * @param found null if the key is absent; never {@link IndexEntry#COLD}
+     * @param withValue true if an inline value should be cached, too
+     * @param revision the revision that was read, which was the visible one when the lookup started
+     * @param version number of the version that was read
+     */
+    public void offer(
+            byte[] indexKey, long hash, @Nullable IndexEntry found, boolean withValue, long revision, long version) {
+        boolean absent = found == null || found.isTombstone();
+        if (written > revision || indexKey.length > KeyRecord.KEY_BYTES_MAX || blocks.chunkCount() == 0) {
+            return;
+        }
+        byte[] value = found != null && withValue ? found.value() : null;
+        if ((value != null && value.length > KeyRecord.VALUE_BYTES_MAX) || !admits(absent)) {
+            return;
+        }
+        IndexEntry entry =
+                found == null || absent ? new IndexEntry(EntryKind.TOMBSTONE, revision, 0, 0, 0, null) : found;
+        ByteBuffer bytes = value == null ? null : ByteBuffer.wrap(value);
+        synchronized (blocks) {
+            add(indexKey, hash, entry, bytes, revision, version);
+        }
+    }
+
+    /** A key that is read often is soon in the sample. Most keys that are read once cost nothing. */
+    private boolean admits(boolean absent) {
+        int left = pressure;
+        if (left > 0) {
+            pressure = left - 1;
+        } else if (!absent) {
+            return true;
+        }
+        sample += 0x9E3779B9; // The golden ratio: the sample follows no period of the reads.
+        return sample >>> (Integer.SIZE - SAMPLE_BITS) == 0;
+    }
+
+    private void add(
+            byte[] indexKey, long hash, IndexEntry entry, @Nullable ByteBuffer value, long revision, long version) {
+        if (!used) {
+            used = true;
+        }
+        int size = KeyRecord.sizeFor(indexKey.length, entry, value != null);
+        long bucket = buckets.bucket(hash);
+        long slot = buckets.find(bucket, hash);
+        long place = slot == KeyBuckets.NONE ? -1 : KeyBuckets.place(buckets.get(slot));
+        if (place < 0
+                || KeyRecord.size(page(place), offset(place)) < size
+                || !KeyRecord.hasKey(page(place), offset(place), indexKey, indexKey.length)) {
+            place = append(indexKey, size);
+        }
+        if (place < 0) {
+            return;
+        }
+        buckets.beginChange(bucket);
+        // A writer sets `written` and then reads the bucket. So it sees this change, or this thread sees its revision.
+        VarHandle.fullFence();
+        if (written <= revision) {
+            KeyRecord.set(page(place), offset(place), entry, value, 0, revision, version);
+            if (slot == KeyBuckets.NONE) {
+                slot = buckets.victim(bucket);
+                if (buckets.get(slot) != 0) {
+                    press();
+                }
+            }
+            buckets.set(slot, hash, place);
+        }
+        buckets.endChange(bucket);
+    }
+
+    /** Creates a record, and returns its place; -1 if there is no memory. May evict a page. */
+    private long append(byte[] indexKey, int size) {
+        if (openPage < 0 || openBytes + size > PAGE_BYTES) {
+            int frame = blocks.lend(borrower);
+            if (frame < 0) {
+                return -1;
+            }
+            pages++;
+            openPage = frame;
+            openBytes = 0;
+        }
+        long place = (long) openPage * PAGE_BYTES + openBytes;
+        KeyRecord.create(page(place), offset(place), size, indexKey);
+        openBytes += size;
+        if (openBytes < PAGE_BYTES) {
+            page(place).putShort(offset(place) + size, (short) 0); // The size 0 ends the records of a page.
+        }
+        return place;
+    }
+
+    /** Frees the slots that point into a page, before its frame is reused. */
+    private void evicted(int frame) {
+        pages--;
+        openPage = openPage == frame ? -1 : openPage;
+        long place = (long) frame * PAGE_BYTES;
+        long end = place + PAGE_BYTES;
+        ByteBuffer page = page(place);
+        for (; place < end && KeyRecord.size(page, offset(place)) > 0; place += KeyRecord.size(page, offset(place))) {
+            long hash = BloomFilter.hash(evictedKey, KeyRecord.copyKey(page, offset(place), evictedKey));
+            long bucket = buckets.bucket(hash);
+            long slot = buckets.find(bucket, hash);
+            if (slot != KeyBuckets.NONE && KeyBuckets.place(buckets.get(slot)) == place) {
+                buckets.beginChange(bucket);
+                buckets.free(slot);
+                buckets.endChange(bucket);
+                press();
+            }
+        }
+        VarHandle.releaseFence(); // A reader that sees the next contents of the frame also sees the changed buckets.
+    }
+
+    /** Notes that a key has been evicted. */
+    private void press() {
+        pressure = Math.min(PRESSURE_MAX, pressure + (1 << SAMPLE_BITS));
+    }
+
+    // ---------------------------------------------------------------------------------------------------- writing
+
+    /** Must precede the first change of a log entry. Readers of earlier revisions then add no keys. */
+    public void beginWrites(long firstRevision) {
+        written = firstRevision;
+    }
+
+    /** False if a change of this key need not be reported to {@link #update}. */
+    public boolean mayHold(byte[] indexKey, int keyLength) {
+        if (!used) {
+            return false;
+        }
+        long hash = BloomFilter.hash(indexKey, keyLength);
+        long bucket = buckets.bucket(hash);
+        return (buckets.sequence(bucket) & 1) != 0 || buckets.find(bucket, hash) != KeyBuckets.NONE;
+    }
+
+    /**
+     * Reports a change before it becomes visible.
+     *
+     * @param value a buffer that has the value at {@code valueOffset}
+     * @param version number of a version whose memtable has the entry
+     */
+    public void update(
+            byte[] indexKey, int keyLength, IndexEntry entry, ByteBuffer value, int valueOffset, long version) {
+        long hash = BloomFilter.hash(indexKey, keyLength);
+        long bucket = buckets.bucket(hash);
+        synchronized (blocks) {
+            long slot = buckets.find(bucket, hash);
+            if (slot == KeyBuckets.NONE) {
+                return;
+            }
+            long place = KeyBuckets.place(buckets.get(slot));
+            ByteBuffer page = page(place);
+            buckets.beginChange(bucket);
+            if (buckets.spend(slot) && KeyRecord.hasKey(page, offset(place), indexKey, keyLength)) {
+                KeyRecord.set(page, offset(place), entry, value, valueOffset, entry.revision(), version);
+            } else {
+                buckets.free(slot);
+            }
+            buckets.endChange(bucket);
+        }
+    }
+
+    /** Reports a range delete before it becomes visible: index keys within one keyspace, {@code end} exclusive. */
+    public void deleteRange(byte[] start, byte[] end, long revision) {
+        floors.raise(start, end, revision);
+    }
+}
