@@ -1,6 +1,7 @@
 package dev.varve.storage.index;
 
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.io.LazyMemory;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
@@ -159,6 +160,14 @@ public final class Memtable {
             LINK.setRelease(memory, linkAt(HEAD, level), 0L);
         }
         used = head + KEY;
+    }
+
+    /**
+     * Returns the pages behind the last entry to the system. They are in use if an earlier memtable had this memory.
+     * Only the thread that adds may call this.
+     */
+    public void discardUnused() {
+        LazyMemory.discardFrom(memory, used);
     }
 
     /** An upper limit of the memory that one entry takes. */

@@ -39,4 +39,12 @@ public final class LazyMemory {
             calls.discard(memory);
         }
     }
+
+    /** Like {@link #discard}, but keeps the contents before an offset. */
+    public static void discardFrom(MemorySegment memory, long offset) {
+        long start = Math.ceilDiv(offset, LARGEST_PAGE) * LARGEST_PAGE;
+        if (start < memory.byteSize()) {
+            discard(memory.asSlice(start));
+        }
+    }
 }

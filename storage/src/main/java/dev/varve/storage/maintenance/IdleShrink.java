@@ -15,7 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives back the space of large log segments when little is stored and nobody has written for ten seconds.
+ * Gives back the space of large log segments when little is stored and nobody has written for ten seconds. The
+ * unused memory of the memtables is then released, too, however much is stored.
  *
  * <p>It first flushes the memtable, so that only tables can need the last segment. Then it lets the log continue in a
  * small segment, releases the large one if no table points into it, and replaces the spare segment. Used by one thread.
@@ -65,6 +66,7 @@ public final class IdleShrink {
             unshrinkable = null;
             return;
         }
+        applier.discardUnusedMemory();
         if (!segments.isOversized(0) || log.failure() != null || log.space().diskFull()) {
             return;
         }

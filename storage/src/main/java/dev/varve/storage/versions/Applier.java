@@ -363,6 +363,18 @@ public final class Applier {
         }
     }
 
+    /** Returns the unused memory of the memtables to the system, unless another thread is applying or freezing. */
+    public void discardUnusedMemory() {
+        versions.discardSpareMemory();
+        if (lock.tryLock()) {
+            try {
+                versions.current().active().discardUnused();
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
     /** Freezes the active memtable. A replay after its flush starts at the given position. */
     private void freeze(long position, int entryBytes) {
         Applied through = applied;

@@ -224,6 +224,16 @@ public final class VersionSet {
         return new Memtable(memory != null ? memory : LazyMemory.allocate(bytes), digests);
     }
 
+    /** Returns the memory that was kept for later memtables to the system. */
+    public void discardSpareMemory() {
+        List<MemorySegment> spare;
+        synchronized (this) {
+            spare = List.copyOf(memories);
+            memories.clear();
+        }
+        spare.forEach(LazyMemory::discard);
+    }
+
     /** Keeps memory for a later memtable; false if enough is kept. */
     private synchronized boolean recycle(MemorySegment memory) {
         boolean kept = memories.size() < MEMORIES_KEPT && memory.byteSize() == memtableBytes;

@@ -6,11 +6,13 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.io.LazyMemory;
 import java.io.IOException;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,6 +23,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -144,6 +148,21 @@ class MemtableTest {
         memtable.linkAll();
         assertThat(ascending(memtable))
                 .isEqualTo(keys.stream().map(key -> key + rest + "@1=v").toList());
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void onlyTheMemoryBehindTheLastEntryIsDiscarded() throws IOException {
+        MemorySegment reused = LazyMemory.allocate(1 << 20).fill((byte) 7);
+        Memtable target = new Memtable(reused, KeyDigests.PLAIN);
+        String value = "v".repeat(1000);
+        for (int i = 100; i < 300; i++) {
+            assertThat(put(target, "key" + i, i, value)).isTrue();
+            target.discardUnused();
+        }
+
+        assertThat(ascending(target)).hasSize(200).allMatch(entry -> entry.endsWith("=" + value));
+        assertThat(reused.asSlice(256 << 10).toArray(ValueLayout.JAVA_BYTE)).isEqualTo(new byte[768 << 10]);
     }
 
     @Test

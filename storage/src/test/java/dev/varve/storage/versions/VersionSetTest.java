@@ -242,6 +242,21 @@ class VersionSetTest {
     }
 
     @Test
+    @EnabledOnOs(OS.LINUX)
+    void spareMemoryGoesBackToTheSystemOnRequest() {
+        Version.Frozen frozen = freeze();
+        Memtable flushed = frozen.memtable();
+        flushed.add(new byte[] {1}, 1, EntryKind.TOMBSTONE, 7, 0, 0, 0, null, 0, 0, false);
+        flush(frozen, "a");
+
+        versions.discardSpareMemory();
+
+        assertThat(flushed.get(new byte[] {1}, 7)).isNull();
+        freeze();
+        assertThat(versions.current().active().memory()).isNotSameAs(flushed.memory());
+    }
+
+    @Test
     void aLargeEntryGetsAMemtableOfItsSizeThatIsNotKept() {
         versions.freeze(THROUGH, 3 * MEMTABLE_BYTES);
         Memtable large = versions.current().active();
