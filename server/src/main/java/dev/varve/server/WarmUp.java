@@ -1,7 +1,5 @@
 package dev.varve.server;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
@@ -9,23 +7,19 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.MemoryFiles;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Has the code of requests compiled before clients come, since the first requests after a start take thirty times the
- * processor time of later ones. This class sends requests of all kinds to a second server in this process. That server
- * listens on a free port of the loopback interface, and keeps its store in {@link MemoryFiles}.
+ * processor time of later ones. This class sends the {@link SampleLoad} to a second server in this process. That server
+ * listens on free ports of the loopback interface, and keeps its store in {@link MemoryFiles}. It gets Redis commands
+ * only if the real server has a port for them.
  *
- * <p>The warm-up ends after some 13,000 requests, which takes a few seconds on two processors. It ends earlier when
- * the real server has answered a client, because both would compete for the processors.
+ * <p>The warm-up ends after some 100,000 HTTP requests or three seconds. It ends earlier when the real server has
+ * answered a client, because both would compete for the processors.
  *
  * <p>A node of a cluster does not warm up. Its cluster needs it back at once, and the entries that it replicates would
  * compete with the warm-up. This also holds while the launcher records the AOT cache for nodes: with the profiles of a
@@ -33,15 +27,8 @@ import org.slf4j.LoggerFactory;
  */
 final class WarmUp implements AutoCloseable {
 
-    /** A bound for busy machines. */
     private static final long NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
-
-    /** So short that little is left to do when a client comes. */
-    private static final int ROUNDS = 180;
-
-    private static final int CONNECTIONS = 4;
-    private static final int KEYS = 8;
-    private static final int BUFFER_BYTES = 64 << 10;
+    private static final int ROUNDS = 2_000;
     private static final long MEMORY_BYTES = 8 << 20;
 
     /** A smaller heap belongs to clients alone. */
@@ -84,13 +71,13 @@ final class WarmUp implements AutoCloseable {
         long begin = environment.ticker().nanos();
         int rounds = 0;
         try (MemoryFiles files = new MemoryFiles();
-                VarveServer scratch = VarveServer.startScratch(options(), environment(files))) {
-            byte[] requests = requests().getBytes(US_ASCII);
+                VarveServer scratch = VarveServer.startScratch(options(), environment(files));
+                SampleLoad load = new SampleLoad(scratch.httpAddress(), scratch.respAddress())) {
             while (rounds < ROUNDS
                     && !thread.isStopping()
                     && !hasClients()
                     && environment.ticker().nanos() - begin < NANOS_MAX) {
-                exchange(scratch.httpAddress(), requests);
+                load.round();
                 rounds++;
             }
         } catch (IOException | RuntimeException e) {
@@ -101,9 +88,10 @@ final class WarmUp implements AutoCloseable {
         logger.debug("Warmed up in {} ms, {} rounds", (environment.ticker().nanos() - begin) / 1_000_000, rounds);
     }
 
-    private static ServerOptions options() {
+    private ServerOptions options() {
         return ServerOptions.builder(Path.of("/warm-up"))
                 .http("127.0.0.1", 0)
+                .resp(ports.resp() == null ? null : new ClusterSettings.Address("127.0.0.1", 0))
                 .store(StoreOptions.defaults().withMemory(MEMORY_BYTES))
                 .eventLoops(1)
                 .build();
@@ -115,52 +103,6 @@ final class WarmUp implements AutoCloseable {
 
     private boolean hasClients() {
         return ports.loops().metrics().stream().anyMatch(LoopMetrics::hasServedData);
-    }
-
-    /** Returns requests of all kinds, one after another. Each of them is answered with 200. */
-    static String requests() {
-        StringBuilder requests = new StringBuilder();
-        String value = "value-".repeat(40);
-        // Writes come first: a read waits until all writes before it are answered.
-        for (int key = 0; key < KEYS; key++) {
-            requests.append(request("PUT /put?key=warm-up-" + key, value));
-        }
-        requests.append(request("POST /batchput", "{\"warm-up-a\":\"" + value + "\",\"warm-up-b\":\"" + value + "\"}"));
-        for (int key = 0; key < KEYS; key++) {
-            requests.append(request("GET /read?key=warm-up-" + key, ""));
-        }
-        requests.append(request("GET /range?start=warm-up-&end=warm-up-z", ""));
-        requests.append(request("DELETE /delete?key=warm-up-a", ""));
-        return requests.toString();
-    }
-
-    private static String request(String line, String body) {
-        return line + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
-    }
-
-    /** Sends requests over several new connections at once, and reads all answers. */
-    private static void exchange(InetSocketAddress server, byte[] requests) throws IOException {
-        List<Socket> sockets = new ArrayList<>();
-        try {
-            for (int i = 0; i < CONNECTIONS; i++) {
-                Socket socket = new Socket(server.getAddress(), server.getPort());
-                sockets.add(socket);
-                socket.setSoTimeout((int) TimeUnit.NANOSECONDS.toMillis(NANOS_MAX));
-                OutputStream out = socket.getOutputStream();
-                out.write(requests);
-                socket.shutdownOutput(); // The server closes the connection behind the last answer.
-            }
-            byte[] answers = new byte[BUFFER_BYTES];
-            for (Socket socket : sockets) {
-                while (socket.getInputStream().read(answers) >= 0) {
-                    // Only the code that runs for the answers matters.
-                }
-            }
-        } finally {
-            for (Socket socket : sockets) {
-                socket.close();
-            }
-        }
     }
 
     /** Makes the warm-up end soon. */

@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -102,13 +103,32 @@ class WarmUpTest {
     /** Otherwise the code of errors would be compiled, not that of answers. */
     @Test
     void everyRequestOfTheWarmUpIsAnsweredWithSuccess() throws Exception {
-        try (VarveServer server = start(false);
+        ServerOptions options = ServerOptions.builder(directory.resolve("data"))
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .build();
+        try (VarveServer server = VarveServer.start(options);
+                SampleLoad load = new SampleLoad(server.httpAddress(), server.respAddress());
                 RawClient client = new RawClient(server.httpAddress())) {
-            String requests = WarmUp.requests();
-            client.send(requests);
-            for (int i = requests.split(" HTTP/1.1\r\n", -1).length; i > 1; i--) {
-                assertThat(client.answer().status()).isEqualTo(200);
+            for (int i = 0; i <= SampleLoad.RARE_ROUNDS; i++) {
+                load.round();
             }
+
+            assertThat(client.exchange(head("GET /read?key=key-0")).text()).startsWith("value-");
+            assertThat(client.exchange(head("GET /read?key=n:0")).status())
+                    .as("the last Redis command has deleted it")
+                    .isEqualTo(404);
+            assertThat(client.exchange(head("GET /read?key=s:0")).text()).startsWith("value-");
+        }
+    }
+
+    @Test
+    void anErrorEndsTheLoad() throws Exception {
+        try (VarveServer server = start(false);
+                SampleConnection connection = new SampleConnection(server.httpAddress())) {
+            connection.send(head("GET /read?key=absent"));
+
+            assertThatIOException().isThrownBy(connection::skipAnswer).withMessageContaining("404");
         }
     }
 }

@@ -121,6 +121,17 @@ class LauncherTest {
                 .isEqualTo("-Xmx192m -Xmx1g");
     }
 
+    /** A JVM does not start if its initial heap exceeds its largest. */
+    @Test
+    void aServerStartsWithASmallHeapUnlessTheUserSizesIt() throws Exception {
+        assertThat(launch(Map.of(), "server")).contains("-Xms32m", "-XX:G1PeriodicGCInterval=30000");
+        assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xlog:gc"), "server")).contains("-Xms32m");
+        assertThat(launch(Map.of(), "server", "--memory=4g")).doesNotContain("-Xms32m");
+        for (String option : List.of("-Xmx24m", "-XX:MaxRAMPercentage=50", "-XX:+UseZGC")) {
+            assertThat(launch(Map.of("VARVE_JAVA_OPTS", option), "server")).doesNotContain("-Xms32m");
+        }
+    }
+
     /** The nodes of {@code dev-cluster} get the options of its JVM, and would compete for the processors. */
     @Test
     void onlyAServerWarmsUpAndTheUserCanTurnThatOff() throws Exception {
