@@ -23,9 +23,9 @@ import java.time.Duration;
  * @param compression how values and tables are compressed when they are rewritten. {@link Compression#LZ4}
  * @param maxPendingBytes how many bytes of writes may wait for the disk. Beyond that, blocking writers wait and
  *     asynchronous writes are refused. 16 MiB
- * @param cacheBytes memory outside the heap for the block cache, 0 to 1 TiB. Other blocks are read from the operating
- *     system's cache or the disk, and verified and decompressed each time. Do not make this larger than the blocks that
- *     are read again and again: the system's cache also holds the values of the log. Counts against the JVM's
+ * @param cacheBytes memory outside the heap for hot keys and blocks of tables, 0 to 1 TiB. Other blocks are read from
+ *     the operating system's cache or the disk, and verified and decompressed each time. Do not make this larger than
+ *     what is read again and again: the system's cache also holds the values of the log. Counts against the JVM's
  *     {@code -XX:MaxDirectMemorySize}; memtables do so only if the store cannot call mmap. 64 MiB, or a quarter of the
  *     largest heap if that is less
  * @param snapshotAge older snapshots and cursors may fail with {@code SNAPSHOT_EXPIRED}, unless nothing was written

@@ -10,6 +10,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
@@ -129,6 +130,12 @@ public final class StoreReader {
                         entry.attributes(),
                         entry.valueLength(),
                         wanted ? entry.value() : null);
+    }
+
+    /** The metrics of the cache of hot keys. */
+    public KeyCacheStats keyCache() {
+        KeyCache.Figures figures = state.keyCache();
+        return new KeyCacheStats(figures.hits(), figures.misses(), figures.bytes());
     }
 
     private static void requireString(boolean isHead) {

@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,7 @@ final class ModelRun {
 
     private static final int MOST_HELD = 4;
 
+    private final UnaryOperator<StoreOptions> adjust;
     private final RandomGenerator random;
     private final OperationGenerator generator;
     private final ModelStore model = new ModelStore();
@@ -57,7 +59,9 @@ final class ModelRun {
     /** The machine at one moment: what a crash then leaves, and what it must not have lost. */
     private record Image(SimulatedDisk disk, long mustSurvive) {}
 
-    ModelRun(long seed) {
+    /** @param adjust changes the random options of each opening */
+    ModelRun(long seed, UnaryOperator<StoreOptions> adjust) {
+        this.adjust = adjust;
         random = Seeds.random(seed);
         generator = new OperationGenerator(random, 20 + random.nextInt(300), 1 << (10 + random.nextInt(8)));
         machine = SimulatedEnvironment.create(seed);
@@ -75,7 +79,7 @@ final class ModelRun {
     }
 
     private CheckedStore open() {
-        StoreOptions options = generator.options();
+        StoreOptions options = adjust.apply(generator.options());
         machine.files().setResidentReads(random.nextBoolean());
         return CheckedStore.open(machine, options);
     }

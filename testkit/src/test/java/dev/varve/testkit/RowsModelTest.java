@@ -44,7 +44,9 @@ class RowsModelTest {
             for (int life = 0; life < LIVES; life++) {
                 SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(cut.disk), seed + life);
                 machine.files().setResidentReads(random.nextBoolean());
-                try (Store store = open(machine, generator.options())) {
+                StoreOptions options = generator.options();
+                // The second life has two buckets for hot keys.
+                try (Store store = open(machine, life == 1 ? options.withCacheBytes(16 << 10) : options)) {
                     assertThat(store.revision()).isBetween(cut.durable, model.revision());
                     model.truncate(store.revision());
                     model.checkAll(store.reader().newest(), model.revision());

@@ -51,7 +51,7 @@ class ShippedCheckpointTest {
     }
 
     /** Fetches what is missing; returns how many bytes that was. */
-    private static long fetch(HeldFiles from, IncomingState to) throws IOException {
+    static long fetch(HeldFiles from, IncomingState to) throws IOException {
         long bytes = 0;
         for (ShippedFile file : to.contents().files()) {
             if (!to.has(file)) {

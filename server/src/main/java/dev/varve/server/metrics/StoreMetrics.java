@@ -1,6 +1,7 @@
 package dev.varve.server.metrics;
 
 import dev.varve.storage.Health;
+import dev.varve.storage.KeyCacheStats;
 import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreStats;
@@ -17,6 +18,7 @@ final class StoreMetrics {
 
     static List<MetricSnapshot> collect(Store store) {
         StoreStats stats = store.stats();
+        KeyCacheStats keys = store.reader().keyCache();
         ScrubStatus scrub = store.scrubStatus();
         boolean ready = store.health().state() == Health.State.OK;
         return List.of(
@@ -74,6 +76,9 @@ final class StoreMetrics {
                 Snapshots.counter("varve_cache_hits", "Table blocks found in the cache.", stats.cacheHits()),
                 Snapshots.counter("varve_cache_misses", "Table blocks read from files.", stats.cacheMisses()),
                 Snapshots.gauge("varve_cache_bytes", "Bytes of table blocks in the cache.", stats.cacheBytes()),
+                Snapshots.counter("varve_key_cache_hits", "Lookups answered by the cache of hot keys.", keys.hits()),
+                Snapshots.counter("varve_key_cache_misses", "Lookups in memtables and tables.", keys.misses()),
+                Snapshots.gauge("varve_key_cache_bytes", "Bytes of the cache that hold hot keys.", keys.bytes()),
                 Snapshots.gauge("varve_open_snapshots", "Open snapshots and cursors.", stats.openSnapshots()),
                 Snapshots.gauge("varve_open_seconds", "Time taken to open the store.", stats.openNanos() / 1e9));
     }

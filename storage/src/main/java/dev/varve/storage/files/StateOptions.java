@@ -12,7 +12,7 @@ import dev.varve.storage.format.Codec;
  * @param checkpointRecords changes without a table at which the memtable is flushed
  * @param inlineValueBytes largest size of values that are kept in the index
  * @param codec compresses moved values and merged tables
- * @param cacheBytes memory for blocks of tables
+ * @param cacheBytes memory for hot keys and for blocks of tables
  * @param snapshotAgeNanos minimum time for which the versions that a reader needs are kept
  * @param changeBytes the most log that a single node keeps for those who follow its changes
  */
