@@ -1,67 +1,144 @@
 package dev.varve.storage.index;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /**
- * Digests of index keys for the links of a memtable: 37 bits with a sign. A digest tells whether a key is a user's or
- * the system's, and what distinguishes it from other keys there. Digests have the order of their keys, or are equal.
- * Immutable.
+ * Digests of index keys for the links of a memtable: 37 bits with a sign. Digests have the order of their keys, or are
+ * equal. The key space is cut into ranges with one {@link KeyFamily} each, such as {@code session:} and {@code user:}. A
+ * digest has the number of the range, and then what distinguishes the key from others of its family. Immutable.
  */
 public final class KeyDigests {
 
+    /** The first key that is not a user's. A range always starts here. */
+    private static final byte[] SYSTEM = {1};
+
+    private static final byte[] LOWEST = {};
+
     /** Digests that assume nothing about keys. */
-    public static final KeyDigests PLAIN = new KeyDigests(Group.PLAIN, Group.PLAIN);
+    public static final KeyDigests PLAIN = like(List.of(), List.of());
 
-    private static final long USERS = -1L << (Group.KEY_BITS + 2);
+    /** Each doubling of the ranges takes a bit from the keys. */
+    private static final int RANGES_MAX = 16;
 
-    private final Group users;
-    private final Group system;
+    /** A memtable has about a thousand keys between two examples, and their digests should differ, too. */
+    private static final long DISTANCE_MIN = 1 << 10;
 
-    private KeyDigests(Group users, Group system) {
-        this.users = users;
-        this.system = system;
+    /** So many examples of each range are passed on, so that a family is not forgotten during a pause. */
+    private static final int KEPT_EXAMPLES = 4;
+
+    /** Later bytes of an example are ignored. */
+    private static final int EXAMPLE_BYTES_MAX = 512;
+
+    private final Range[] ranges;
+
+    /** The number of bits that the families give up for the numbers of the ranges. */
+    private final int shift;
+
+    /**
+     * The keys from {@code start} up to the next range.
+     *
+     * @param examples sorted keys in it
+     * @param crowded how many of them have nearly the digest of their predecessor
+     */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Range(byte[] start, KeyFamily family, List<byte[]> examples, int crowded) {
+
+        static Range of(byte[] start, List<byte[]> examples) {
+            KeyFamily family = examples.isEmpty() ? KeyFamily.PLAIN : KeyFamily.like(examples, examples);
+            long[] digests = examples.stream()
+                    .mapToLong(key -> family.digest(key, key.length))
+                    .toArray();
+            int crowded = 0;
+            for (int i = 1; i < digests.length; i++) {
+                crowded += digests[i] - digests[i - 1] < DISTANCE_MIN ? 1 : 0;
+            }
+            return new Range(start, family, examples, crowded);
+        }
+
+        /** Cuts the range between the two examples that have least in common, and as near to its middle as possible. */
+        List<Range> halves() {
+            int size = examples.size();
+            int cut = 1;
+            for (int i = 2; i < size; i++) {
+                int order = Integer.compare(common(i), common(cut));
+                cut = order < 0 || (order == 0 && Math.abs(2 * i - size) < Math.abs(2 * cut - size)) ? i : cut;
+            }
+            byte[] middle = Arrays.copyOf(examples.get(cut), common(cut) + 1);
+            return List.of(of(start, examples.subList(0, cut)), of(middle, examples.subList(cut, size)));
+        }
+
+        private int common(int example) {
+            return Arrays.mismatch(examples.get(example - 1), examples.get(example));
+        }
+
+        Range withFewExamples() {
+            int size = examples.size();
+            int kept = Math.min(size, KEPT_EXAMPLES);
+            List<byte[]> few = new ArrayList<>(kept);
+            for (int i = 0; i < kept; i++) {
+                few.add(examples.get((2 * i + 1) * size / (2 * kept)));
+            }
+            return new Range(start, family, few, 0);
+        }
+    }
+
+    private KeyDigests(List<Range> ranges) {
+        this.ranges = ranges.stream().map(Range::withFewExamples).toArray(Range[]::new);
+        this.shift = Integer.SIZE - 1 - Integer.numberOfLeadingZeros(ranges.size() - 1);
     }
 
     /**
-     * Digests that distinguish keys like the given ones. They may distinguish fewer of other keys.
+     * Digests that distinguish the keys of some ranges, if most users' keys have one prefix, and most others too.
      *
-     * @param smallest sorted index keys: examples, or the first keys of ranges that contain examples
-     * @param largest sorted index keys: the same examples, or the last keys of these ranges
+     * @param smallest the first index keys of the ranges, sorted
+     * @param largest their last index keys, sorted
      */
     public static KeyDigests like(List<byte[]> smallest, List<byte[]> largest) {
-        return new KeyDigests(group(smallest, largest, true), group(smallest, largest, false));
+        return new KeyDigests(List.of(
+                range(LOWEST, smallest, largest, KeyDigests::isOfUser),
+                range(SYSTEM, smallest, largest, key -> !isOfUser(key))));
     }
 
-    private static Group group(List<byte[]> smallest, List<byte[]> largest, boolean ofUsers) {
-        List<byte[]> first = smallest.stream()
-                .filter(key -> isOfUser(key, key.length) == ofUsers)
-                .toList();
-        List<byte[]> last = largest.stream()
-                .filter(key -> isOfUser(key, key.length) == ofUsers)
-                .toList();
-        if (first.isEmpty() && last.isEmpty()) {
-            return Group.PLAIN;
+    private static Range range(byte[] start, List<byte[]> smallest, List<byte[]> largest, Predicate<byte[]> within) {
+        List<byte[]> first = smallest.stream().filter(within).toList();
+        List<byte[]> last = largest.stream().filter(within).toList();
+        KeyFamily family = first.isEmpty() && last.isEmpty()
+                ? KeyFamily.PLAIN
+                : KeyFamily.like(first.isEmpty() ? last : first, last.isEmpty() ? first : last);
+        return new Range(start, family, List.of(), 0);
+    }
+
+    private static boolean isOfUser(byte[] indexKey) {
+        return indexKey.length == 0 || indexKey[0] == 0;
+    }
+
+    /** Returns digests for keys like the given index keys, and as far as possible for the families of this object. */
+    KeyDigests learn(List<byte[]> keys) {
+        NavigableSet<byte[]> examples = new TreeSet<>(Arrays::compareUnsigned);
+        keys.forEach(key -> examples.add(Arrays.copyOf(key, Math.min(key.length, EXAMPLE_BYTES_MAX))));
+        for (Range range : ranges) {
+            examples.addAll(range.examples);
         }
-        return Group.like(first.isEmpty() ? last : first, last.isEmpty() ? first : last);
-    }
-
-    private static boolean isOfUser(byte[] indexKey, int keyLength) {
-        return keyLength == 0 || indexKey[0] == 0;
-    }
-
-    /**
-     * The prefix that at least half of some keys have.
-     *
-     * @param smallest sorted index keys: examples, or the first keys of ranges that contain examples; at least one
-     * @param largest sorted index keys: the same examples, or the last keys of these ranges; at least one
-     * @return the longest common prefix of the middle half of them
-     */
-    static byte[] usualPrefix(List<byte[]> smallest, List<byte[]> largest) {
-        byte[] first = smallest.get(smallest.size() / 4);
-        byte[] last = largest.get(largest.size() - 1 - largest.size() / 4);
-        int differs = Arrays.mismatch(first, last);
-        return differs < 0 ? first.clone() : Arrays.copyOf(first, differs);
+        List<Range> learned = new ArrayList<>();
+        learned.add(Range.of(LOWEST, List.copyOf(examples.headSet(SYSTEM))));
+        learned.add(Range.of(SYSTEM, List.copyOf(examples.tailSet(SYSTEM))));
+        while (learned.size() < RANGES_MAX) {
+            Range worst = Collections.max(learned, Comparator.comparingInt(Range::crowded));
+            if (worst.crowded == 0) {
+                break;
+            }
+            int index = learned.indexOf(worst);
+            learned.remove(index);
+            learned.addAll(index, worst.halves());
+        }
+        return new KeyDigests(learned);
     }
 
     /**
@@ -70,120 +147,26 @@ public final class KeyDigests {
      * @param indexKey the key, from index 0 to {@code keyLength}
      */
     public long of(byte[] indexKey, int keyLength) {
-        return isOfUser(indexKey, keyLength)
-                ? USERS + users.digest(indexKey, keyLength)
-                : system.digest(indexKey, keyLength);
+        int low = 0;
+        for (int high = ranges.length - 1; low < high; ) {
+            int middle = (low + high + 1) >>> 1;
+            if (isBefore(indexKey, keyLength, ranges[middle].start)) {
+                high = middle - 1;
+            } else {
+                low = middle;
+            }
+        }
+        long digest = (long) low << KeyFamily.DIGEST_BITS | ranges[low].family.digest(indexKey, keyLength);
+        return (digest >>> shift) - (1L << KeyFamily.DIGEST_BITS);
     }
 
-    /**
-     * Keys that mostly share a prefix, the usual prefix. A digest tells:
-     *
-     * <ul>
-     * <li>whether the key has the prefix, or comes before or after all keys that have it;
-     * <li>if it does not have the prefix, how early it differs from it;
-     * <li>the bytes after the prefix, or from the first difference.
-     * </ul>
-     *
-     * <p>Bits that all bytes after the prefix have in common are left out, since they distinguish nothing. For digits
-     * that is half of each byte. So a digest holds eight digits instead of four.
-     */
-    private static final class Group {
-
-        static final Group PLAIN = new Group(new byte[0], 0, Byte.SIZE);
-
-        /** Number of bits below those that tell whether the key has the prefix. */
-        static final int KEY_BITS = 34;
-
-        /**
-         * The number of these bits that hold bytes of a key without the prefix. The bits above tell where it differs.
-         */
-        private static final int OTHER_BITS = 29;
-
-        /** The last position of a difference that a digest can tell. Later differences count as this one. */
-        private static final int DIFFERS_MAX = (1 << (KEY_BITS - OTHER_BITS)) - 1;
-
-        private static final long BELOW_PREFIX = 0;
-        private static final long WITH_PREFIX = 1L << KEY_BITS;
-        private static final long ABOVE_PREFIX = 2L << KEY_BITS;
-
-        /** With fewer bits for each byte, more than eight bytes would be needed. */
-        private static final int BITS_MIN = 4;
-
-        private static final long EACH_BYTE = 0x0101010101010101L;
-        private static final long EVERY_OTHER_BYTE = 0x00FF00FF00FF00FFL;
-        private static final long EVERY_OTHER_TWO = 0x0000FFFF0000FFFFL;
-        private static final long LAST_FOUR = 0x00000000FFFFFFFFL;
-
-        private final byte[] usualPrefix;
-
-        /** The number of low bits that differ among the bytes after the prefix. */
-        private final int bits;
-
-        /** Mask of the remaining high bits, for eight bytes. */
-        private final long shared;
-
-        /** The usual value of these high bits. */
-        private final long usual;
-
-        private Group(byte[] usualPrefix, int usualByte, int bits) {
-            this.usualPrefix = usualPrefix;
-            this.bits = bits;
-            this.shared = (0xff & -1 << bits) * EACH_BYTE;
-            this.usual = usualByte * EACH_BYTE & shared;
-        }
-
-        static Group like(List<byte[]> smallest, List<byte[]> largest) {
-            byte[] prefix = usualPrefix(smallest, largest);
-            int either = 0;
-            int both = 0xff;
-            for (List<byte[]> keys : List.of(smallest, largest)) {
-                for (byte[] key : keys) {
-                    boolean usual = Arrays.mismatch(key, prefix) == prefix.length;
-                    int end = usual ? Math.min(key.length, prefix.length + Long.BYTES) : 0;
-                    for (int i = prefix.length; i < end; i++) {
-                        either |= key[i] & 0xff;
-                        both &= key[i];
-                    }
-                }
+    /** Most starts have one or two bytes, for which a loop is faster than {@link Arrays#compareUnsigned}. */
+    private static boolean isBefore(byte[] indexKey, int keyLength, byte[] start) {
+        for (int i = 0; i < start.length; i++) {
+            if (i == keyLength || indexKey[i] != start[i]) {
+                return i == keyLength || Byte.compareUnsigned(indexKey[i], start[i]) < 0;
             }
-            int differing = Integer.SIZE - Integer.numberOfLeadingZeros(either ^ both);
-            return new Group(prefix, both, Math.max(BITS_MIN, differing));
         }
-
-        long digest(byte[] indexKey, int keyLength) {
-            int compared = Math.min(keyLength, usualPrefix.length);
-            int differs = Arrays.mismatch(indexKey, 0, compared, usualPrefix, 0, usualPrefix.length);
-            if (differs < 0) {
-                return WITH_PREFIX | packed(IndexKey.head(indexKey, usualPrefix.length, keyLength));
-            }
-            boolean below = differs == keyLength || Byte.compareUnsigned(indexKey[differs], usualPrefix[differs]) < 0;
-            int from = Math.min(differs, DIFFERS_MAX);
-            long nearness = below ? from : DIFFERS_MAX - from;
-            long rest = IndexKey.head(indexKey, from, keyLength) >>> (Long.SIZE - OTHER_BITS);
-            return (below ? BELOW_PREFIX : ABOVE_PREFIX) | nearness << OTHER_BITS | rest;
-        }
-
-        /**
-         * Packs eight bytes without their usual high bits. If a byte has other high bits, all bits from there become 0
-         * or 1, depending on whether the byte is less or greater than usual.
-         */
-        private long packed(long head) {
-            long result = head;
-            long unusual = (head ^ usual) & shared;
-            if (unusual != 0) {
-                long rest = -1L >>> (Long.numberOfLeadingZeros(unusual) & -Byte.SIZE);
-                result = (head & Long.highestOneBit(unusual)) == 0 ? head & ~rest : head | rest;
-            }
-            int gap = Byte.SIZE - bits;
-            result = closed(result & ~shared, EVERY_OTHER_BYTE, gap);
-            result = closed(result, EVERY_OTHER_TWO, 2 * gap);
-            result = closed(result, LAST_FOUR, 4 * gap);
-            return result >>> Math.max(0, Byte.SIZE * bits - KEY_BITS);
-        }
-
-        /** Shifts the bits outside of {@code low} right by {@code gap}. */
-        private static long closed(long bits, long low, int gap) {
-            return (bits & low) | ((bits & ~low) >>> gap);
-        }
+        return false;
     }
 }

@@ -9,7 +9,10 @@ import java.util.List;
 public final class MemtableSurvey {
 
     /** The smallest number of keys from which {@link #usualDigests} derives digests. */
-    private static final int USUAL_KEYS = 16;
+    private static final int USUAL_KEYS_MIN = 16;
+
+    /** It takes so many keys if there are enough, and up to about four times as many. */
+    private static final int USUAL_KEYS = 64;
 
     private MemtableSurvey() {}
 
@@ -86,9 +89,8 @@ public final class MemtableSurvey {
             for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
                 nodes++;
             }
-            if (nodes >= USUAL_KEYS) {
-                List<byte[]> keys = keysAt(memtable, level);
-                return KeyDigests.like(keys, keys);
+            if (nodes >= (level == 0 ? USUAL_KEYS_MIN : USUAL_KEYS)) {
+                return memtable.digests().learn(keysAt(memtable, level));
             }
         }
         return memtable.digests();

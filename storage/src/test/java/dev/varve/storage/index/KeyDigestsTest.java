@@ -30,7 +30,7 @@ class KeyDigestsTest {
         List<byte[]> keys = Stream.of(sorted.split(" "))
                 .map(key -> key.getBytes(ISO_8859_1))
                 .toList();
-        assertThat(new String(KeyDigests.usualPrefix(keys, keys), ISO_8859_1)).isEqualTo(prefix);
+        assertThat(new String(KeyFamily.usualPrefix(keys, keys), ISO_8859_1)).isEqualTo(prefix);
     }
 
     @ParameterizedTest
@@ -76,17 +76,56 @@ class KeyDigestsTest {
                 "\0user:1 \0user:2 \1user:1 \1user:2"
             })
     void theyAreOrderedAsAnyKeysAre(String usual) {
-        KeyDigests digests = like(usual.split(" "));
+        assertOrdered(like(usual.split(" ")));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 7, 20, 200})
+    void soAreThoseOfSeveralFamilies(int families) {
+        Random random = new Random(families);
+        String[] prefixes = anyKeys(random).limit(families).toArray(String[]::new);
+        assertOrdered(learn(
+                learn(KeyDigests.PLAIN, prefixes),
+                anyKeys(random).limit(families).toArray(String[]::new)));
+    }
+
+    @Test
+    void eachFamilyOfKeysIsToldApartAlsoAfterAPause() {
+        String[] busy = {"\0counter:000000", "\0session:eu:000000", "\0session:us:000000", "\1\4time", "\2board/000000"
+        };
+        KeyDigests digests = learn(KeyDigests.PLAIN, busy);
+        for (int pause = 0; pause < 5; pause++) {
+            for (String prefix : busy) {
+                assertThat(digest(digests, prefix + "123457"))
+                        .as(prefix)
+                        .isGreaterThan(digest(digests, prefix + "123456"));
+            }
+            digests = learn(digests, "\0other:000000");
+        }
+        assertThat(digest(digests, "\0other:000000123457")).isGreaterThan(digest(digests, "\0other:000000123456"));
+    }
+
+    /** Learns from twenty keys of each prefix. Six digits follow it. */
+    private static KeyDigests learn(KeyDigests former, String... prefixes) {
+        Random random = new Random(1);
+        return former.learn(Stream.of(prefixes)
+                .flatMap(prefix -> random.ints(20, 0, 1_000_000).mapToObj(number -> prefix + "%06d".formatted(number)))
+                .map(key -> key.getBytes(ISO_8859_1))
+                .toList());
+    }
+
+    private static Stream<String> anyKeys(Random random) {
         String[] parts = {"user:", "0", "1", "9", "/", ":", "a", "z", "\0", "\1", "\u007f", "\u0080", "\u0085", "\u00ff"
         };
-        Random random = new Random(1);
-        String[] keys = Stream.generate(() -> random.ints(random.nextInt(11), 0, parts.length)
-                        .mapToObj(part -> parts[part])
-                        .reduce("", String::concat))
-                .limit(20_000)
-                .sorted()
-                .toArray(String[]::new);
+        return Stream.generate(() -> random.ints(random.nextInt(11), 0, parts.length)
+                .mapToObj(part -> parts[part])
+                .reduce("", String::concat));
+    }
+
+    private static void assertOrdered(KeyDigests digests) {
+        String[] keys = anyKeys(new Random(1)).limit(20_000).sorted().toArray(String[]::new);
         for (int i = 1; i < keys.length; i++) {
+            assertThat(digest(digests, keys[i])).isBetween(-1L << 36, (1L << 36) - 1);
             assertThat(digest(digests, keys[i])).isGreaterThanOrEqualTo(digest(digests, keys[i - 1]));
         }
     }
