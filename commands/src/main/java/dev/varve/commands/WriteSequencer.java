@@ -165,6 +165,9 @@ public final class WriteSequencer {
                 pending = new PendingCommand(
                         this, state, command, requests.note(command), durability, callback, admission.isCrowded());
                 pending.encodeEarly(proposer);
+                if (command.operations().size() > 1) {
+                    state.keys().expect(command.keys());
+                }
             } catch (StoreException e) {
                 callback.accept(new Outcome.Failed(e));
                 return;

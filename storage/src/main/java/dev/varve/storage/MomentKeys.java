@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,11 @@ public final class MomentKeys implements StoredKeys, AutoCloseable {
     @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         return reader.read(moment, Frames.USER, key, resident, entry -> false);
+    }
+
+    @Override
+    public void expect(List<byte[]> keys) {
+        reader.expect(keys);
     }
 
     @Override

@@ -15,6 +15,7 @@ import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -94,6 +95,11 @@ public final class StoreReader {
         } catch (IOException e) {
             throw failure(e);
         }
+    }
+
+    /** See {@link StoredKeys#expect}. */
+    void expect(List<byte[]> keys) {
+        state.expect(Frames.USER, keys);
     }
 
     /** Starts point reads that all see the revision that is visible now. The caller must close the result soon. */

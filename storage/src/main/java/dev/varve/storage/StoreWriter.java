@@ -4,11 +4,9 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
-import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
-import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -129,7 +127,7 @@ public final class StoreWriter {
     long write(WriteBatch batch, Durability durability) {
         GroupCommit.Write write = new GroupCommit.Write(encoder.encode(batch), durability != Durability.ACCEPTED, null);
         admit(batch);
-        state.pace(write.frames().payload().limit());
+        state.pace(write.frames().sizeBytes());
         try {
             commits().commit(write);
         } catch (IOException e) {
@@ -159,14 +157,12 @@ public final class StoreWriter {
         long mutations = 0;
         long submitted = 0;
         for (GroupCommit.Write write : writes) {
-            var payload = write.frames().payload();
-            state.apply(
-                    new LogEntry(RecordType.WRITES, write.index(), 1, write.timeMicros(), write.revision(), payload),
-                    write.position());
-            mutations += write.frames().frames();
-            submitted += write.submitted() ? payload.limit() : 0;
-            bytes += payload.limit() - (long) write.frames().frames() * Frames.HEADER_BYTES;
+            FrameEncoder frames = write.frames();
+            mutations += frames.frames();
+            submitted += write.submitted() ? frames.sizeBytes() : 0;
+            bytes += frames.sizeBytes() - (long) frames.frames() * Frames.HEADER_BYTES;
         }
+        state.apply(writes);
         state.publish();
         counters.committed(writes.size(), mutations, bytes);
         if (submitted > 0) {

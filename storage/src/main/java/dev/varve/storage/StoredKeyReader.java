@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
+import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,11 @@ final class StoredKeyReader implements StoredKeys {
     @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         return read(Frames.USER, key, resident, entry -> false);
+    }
+
+    @Override
+    public void expect(List<byte[]> keys) {
+        reader.expect(keys);
     }
 
     @Override

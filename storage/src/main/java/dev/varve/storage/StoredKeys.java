@@ -1,5 +1,6 @@
 package dev.varve.storage;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,9 @@ public interface StoredKeys {
     /** Reads only what the index knows of a key. The result has no value. */
     @Nullable
     Stored find(byte[] key, boolean resident);
+
+    /** Announces point reads of some keys. These may then take less time together. */
+    default void expect(List<byte[]> keys) {}
 
     /** Reads a row. The result has the value if that has at most {@code lengthMax} bytes. */
     @Nullable

@@ -9,12 +9,14 @@ import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.log.Segment;
@@ -44,6 +46,7 @@ import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -185,6 +188,19 @@ public final class StateMachine implements Closeable {
         EntryHead head =
                 new EntryHead(entry.type(), entry.index(), entry.term(), entry.timeMicros(), entry.firstRevision());
         applier.apply(head, position, entry.payload(), 0);
+    }
+
+    /** Applies the committed writes of a single node, like {@link #apply(LogEntry, long)} for each. */
+    public void apply(List<GroupCommit.Write> writes) throws IOException {
+        List<EntryHead> heads = new ArrayList<>(writes.size());
+        List<ByteBuffer> payloads = new ArrayList<>(writes.size());
+        long[] positions = new long[writes.size()];
+        for (GroupCommit.Write write : writes) {
+            positions[heads.size()] = write.position();
+            heads.add(new EntryHead(RecordType.WRITES, write.index(), 1, write.timeMicros(), write.revision()));
+            payloads.add(write.frames().payload());
+        }
+        applier.apply(heads, positions, payloads);
     }
 
     /**
@@ -341,6 +357,11 @@ public final class StateMachine implements Closeable {
                 visible.release(view);
             }
         }
+    }
+
+    /** Announces point reads of some keys. These then take less time together. */
+    public void expect(int keyspace, List<byte[]> keys) {
+        visible.expect(keyspace, keys);
     }
 
     /** Holds the visible revision with its memtables and files. This takes no lock, unlike {@link #openSnapshot}. */

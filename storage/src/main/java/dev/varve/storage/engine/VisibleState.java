@@ -16,6 +16,7 @@ import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
@@ -31,6 +32,9 @@ final class VisibleState implements Closeable {
 
     /** A caller that must not wait gets no larger value. It has reserved no memory, and copying takes time, too. */
     private static final int RESIDENT_BYTES_MAX = 64 << 10;
+
+    /** More keys would leave the processor's cache before they are read. */
+    private static final int EXPECTED_MAX = 256;
 
     private final VersionSet versions;
     private final SnapshotRegistry snapshots;
@@ -144,6 +148,16 @@ final class VisibleState implements Closeable {
             entry = search(view, indexKey, hash, Long.MAX_VALUE, resident, wantsValue);
         }
         return withValue(key, entry, resident, wantsValue);
+    }
+
+    /** See {@link StateMachine#expect}. */
+    void expect(int keyspace, List<byte[]> coming) {
+        long[] hashes = new long[Math.min(coming.size(), EXPECTED_MAX)];
+        for (int i = 0; i < hashes.length; i++) {
+            byte[] indexKey = IndexKey.of(keyspace, coming.get(i));
+            hashes[i] = BloomFilter.hash(indexKey, indexKey.length);
+        }
+        keys.prefetch(hashes, hashes.length);
     }
 
     private void requireKept(long maxRevision) throws IOException {

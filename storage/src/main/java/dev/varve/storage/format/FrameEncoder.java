@@ -118,6 +118,11 @@ public final class FrameEncoder {
         return bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN).flip();
     }
 
+    /** The size of the frames so far. */
+    public int sizeBytes() {
+        return bytes.position();
+    }
+
     /** Offset of the i-th frame in the payload. */
     public int offset(int i) {
         return offsets[i];

@@ -164,6 +164,31 @@ public final class KeyCache {
         return entry;
     }
 
+    /**
+     * Loads the buckets and records of some keys into the processor's cache. No load depends on that of another key, so
+     * they wait for memory together.
+     */
+    public void prefetch(long[] hashes, int count) {
+        if (!used) {
+            return;
+        }
+        long sum = 0;
+        for (int i = 0; i < count; i++) {
+            sum += buckets.get(buckets.bucket(hashes[i]));
+        }
+        for (int i = 0; i < count; i++) {
+            long slot = buckets.find(buckets.bucket(hashes[i]), hashes[i]);
+            long contents = slot == KeyBuckets.NONE ? 0 : buckets.get(slot);
+            if (contents != 0) {
+                long place = KeyBuckets.place(contents);
+                sum += page(place).get(offset(place));
+            }
+        }
+        if (sum == Long.MIN_VALUE) { // The compiler must not drop the loads.
+            sample++;
+        }
+    }
+
     // ---------------------------------------------------------------------------------------------------- filling
 
     /**

@@ -6,6 +6,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
@@ -16,6 +17,7 @@ import dev.varve.storage.log.LogPosition;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -31,6 +33,7 @@ public final class Applier {
     private final StateOptions options;
     private final VersionSet versions;
     private final KeyCache keys;
+    private final Lookahead ahead;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
 
@@ -76,6 +79,7 @@ public final class Applier {
         this.keys = keys;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
+        this.ahead = new Lookahead(versions, keys);
         this.applied = begin;
         byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
         this.mayHaveRows = versions.current().tables().all().stream()
@@ -121,8 +125,24 @@ public final class Applier {
     public void apply(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
         lock.lock();
         try {
+            ahead.begin(entry.type() == RecordType.WRITES && !replaying ? List.of(payload) : List.of());
             applyNext(entry, position, payload, saltedWith);
         } finally {
+            ahead.end();
+            lock.unlock();
+        }
+    }
+
+    /** Applies consecutive entries of client writes with plain checksums. That is faster than one at a time. */
+    public void apply(List<EntryHead> entries, long[] positions, List<ByteBuffer> payloads) throws IOException {
+        lock.lock();
+        try {
+            ahead.begin(payloads);
+            for (int i = 0; i < positions.length; i++) {
+                applyNext(entries.get(i), positions[i], payloads.get(i), 0);
+            }
+        } finally {
+            ahead.end();
             lock.unlock();
         }
     }
@@ -157,13 +177,8 @@ public final class Applier {
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
-        FrameCursor ahead = replaying ? frames : FrameCursor.trusted(payload);
-        int fetched = 0;
         while (frames.next()) {
-            if (fetched == 0) {
-                fetched = frames.isLast() || replaying ? 1 : fetch(ahead);
-            }
-            fetched--;
+            ahead.beforeFrame(frames.isLast());
             if (frames.first()) {
                 revision++;
             }
@@ -186,27 +201,12 @@ public final class Applier {
         finish(entry, revision, position, payload.limit());
     }
 
-    /** Makes the memtable search the places of the next keys in step. Returns the number of these frames. */
-    private int fetch(FrameCursor ahead) throws IOException {
-        Memtable memtable = versions.current().active();
-        int count = 0;
-        while (count < Memtable.EXPECTED_MAX && ahead.next()) {
-            indexKey(ahead);
-            memtable.expect(count, key, keyLength);
-            count++;
-        }
-        if (count > 1) {
-            memtable.fetch(count);
-        }
-        return count;
-    }
-
     private void add(FrameCursor frames, long revision, long framePosition, int checksum, long recordPosition) {
         indexKey(frames);
         boolean put = frames.kind() == FrameKind.PUT;
         boolean inline = put && frames.valueLength() <= options.inlineValueBytes();
         byte kind = !put ? EntryKind.TOMBSTONE : inline ? EntryKind.INLINE : EntryKind.POINTER;
-        boolean cached = keys.mayHold(key, keyLength); // Asked first: its cache miss overlaps those of the memtable.
+        boolean cached = keys.mayHold(key, keyLength);
         if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
             freeze(recordPosition, Memtable.bytesFor(keyLength, inline ? frames.valueLength() : 0));
             if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
