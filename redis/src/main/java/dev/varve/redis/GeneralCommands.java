@@ -34,8 +34,9 @@ public final class GeneralCommands {
     public static Plan time(Arguments arguments) {
         return new Plan(List.of(), (results, times, out) -> {
             out.array(2);
-            out.bulk(Long.toString(TimeUnit.MICROSECONDS.toSeconds(times.wallMicros())));
-            out.bulk(Long.toString(times.wallMicros() % 1_000_000));
+            long micros = times.get().wallMicros();
+            out.bulk(Long.toString(TimeUnit.MICROSECONDS.toSeconds(micros)));
+            out.bulk(Long.toString(micros % 1_000_000));
         });
     }
 

@@ -272,7 +272,9 @@ final class KeyCommands {
         return new Plan(List.of(Operation.Get.withoutValue(arguments.key(1))), (results, times, out) -> {
             Result result = results.getFirst();
             out.integer(
-                    result.value() == null ? -2 : result.number() == 0 ? -1 : conversion.of(result.number(), times));
+                    result.value() == null
+                            ? -2
+                            : result.number() == 0 ? -1 : conversion.of(result.number(), times.get()));
         });
     }
 }

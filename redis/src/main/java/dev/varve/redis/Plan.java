@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * What a command asks of the store. A transaction carries out the operations of several plans as one write.
@@ -31,9 +32,9 @@ public record Plan(List<Operation> operations, Reply reply, boolean crossesDatab
          * Encodes the reply.
          *
          * @param results one for each operation of the plan
-         * @param times when they were carried out
+         * @param times tells when they were carried out. Few replies need that, and clocks take time to read
          */
-        void write(List<Result> results, Times times, ReplyWriter out);
+        void write(List<Result> results, Supplier<Times> times, ReplyWriter out);
     }
 
     /** A reply that depends on the only operation of a plan. */
@@ -78,7 +79,7 @@ public record Plan(List<Operation> operations, Reply reply, boolean crossesDatab
             failed = result.failure() == null ? failed : result;
             results.add(result);
         }
-        reply.write(results, view.times(), out);
+        reply.write(results, view::times, out);
     }
 
     static String text(Result.Failure failure) {

@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /** Encodes replies in RESP2 or RESP3. A subclass keeps the bytes. Not thread-safe. */
 public abstract class RespEncoder implements ReplyWriter {
@@ -10,6 +11,13 @@ public abstract class RespEncoder implements ReplyWriter {
     private static final byte[] NIL_2 = ascii("$-1\r\n");
     private static final byte[] NIL_3 = ascii("_\r\n");
     private static final byte[] NIL_ARRAY_2 = ascii("*-1\r\n");
+    private static final byte[] END = ascii("\r\n");
+
+    /** What precedes a short string, by its length. */
+    private static final byte[][] BULK_HEADS = IntStream.rangeClosed(0, 1024)
+            .mapToObj(length -> ascii("$" + length + "\r\n"))
+            .toArray(byte[][]::new);
+
     private static final Pattern CONTROLS = Pattern.compile("[\\p{Cc}\\p{Zl}\\p{Zp}]");
 
     private final boolean version3;
@@ -95,7 +103,11 @@ public abstract class RespEncoder implements ReplyWriter {
 
     @Override
     public final void bulk(byte[] bytes) {
-        head('$', bytes.length);
+        if (bytes.length < BULK_HEADS.length) {
+            encoded(BULK_HEADS[bytes.length]);
+        } else {
+            head('$', bytes.length);
+        }
         encoded(bytes);
         end();
     }
@@ -153,7 +165,6 @@ public abstract class RespEncoder implements ReplyWriter {
     }
 
     private void end() {
-        put('\r');
-        put('\n');
+        encoded(END);
     }
 }

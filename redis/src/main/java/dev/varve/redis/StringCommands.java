@@ -92,14 +92,14 @@ public final class StringCommands {
     }
 
     private static Plan mget(Arguments arguments) {
-        return new Plan(
-                arguments.keysFrom(1).stream()
-                        .<Operation>map(Operation.Get::new)
-                        .toList(),
-                (results, times, out) -> {
-                    out.array(results.size());
-                    results.forEach(result -> value(result, out));
-                });
+        List<Operation> gets = new ArrayList<>(arguments.size() - 1);
+        for (int i = 1; i < arguments.size(); i++) {
+            gets.add(new Operation.Get(arguments.key(i)));
+        }
+        return new Plan(gets, (results, times, out) -> {
+            out.array(results.size());
+            results.forEach(result -> value(result, out));
+        });
     }
 
     private static Plan strlen(Arguments arguments) {

@@ -134,7 +134,7 @@ public final class AccessControl {
         }
         requireUsers();
         UserTable table = table();
-        User user = table.get(former.name(), former.secretId(), nowMicros());
+        User user = table.get(former.name(), former.secretId(), this::nowMicros);
         Secret secret = user == null ? null : user.secret(former.secretId());
         if (user == null || secret == null) {
             throw unauthenticated();

@@ -29,7 +29,7 @@ public final class LocalKeys {
         Reading reading = new Reading(access.node(), served, pool, terms, new NeverWaits());
         reading.whenTimeIsLogged(() -> {}); // A stale read goes on at once, and hides what has expired by this clock.
         try (Snapshot snapshot = reading.snapshot()) {
-            return function.apply(new ReadView(reading, snapshot, false, bytes -> true));
+            return function.apply(ReadView.waiting(reading, snapshot, bytes -> true));
         }
     }
 

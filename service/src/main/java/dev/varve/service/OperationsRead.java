@@ -3,6 +3,7 @@ package dev.varve.service;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.ThreadShare;
+import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
@@ -37,8 +38,9 @@ final class OperationsRead {
 
     /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
     void begin() {
-        requireRights(); // The view checks each key too, but a command may fail before it reaches its later keys.
-        List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory();
+        // The view checks each key too, but a command may fail before it reaches its later keys.
+        List<byte[]> keys = requireRights();
+        List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
         if (results == null) {
             inPool(() -> reserve(0));
         } else {
@@ -47,15 +49,12 @@ final class OperationsRead {
     }
 
     /** Returns null if the operations have to wait for something. */
-    private @Nullable List<Result> fromMemory() {
-        try {
-            List<Result> results = fromNewest();
-            if (results != null) {
-                return results;
+    private @Nullable List<Result> fromMemory(List<byte[]> keys) {
+        try (MomentKeys moment = isOneKey() ? null : reading.store.reader().moment()) {
+            if (moment != null && keys.size() > 1) {
+                moment.expect(keys);
             }
-            try (Snapshot snapshot = reading.snapshot()) {
-                return apply(new ReadView(reading, snapshot, true, this::fits), false);
-            }
+            return apply(ReadView.resident(reading, moment, this::fits), false);
         } catch (ReadView.Stop stop) {
             return null;
         } catch (StoreException e) {
@@ -63,20 +62,6 @@ final class OperationsRead {
                 return null; // The other way reports it.
             }
             throw e;
-        }
-    }
-
-    /** Reads without the cost of a snapshot. Returns null if a write came in between. */
-    private @Nullable List<Result> fromNewest() {
-        ReadView view = new ReadView(reading, null, true, this::fits);
-        try {
-            List<Result> results = apply(view, false);
-            return isOneKey() || view.isConsistent() ? results : null;
-        } catch (ReadView.Stop stop) {
-            if (stop.need == ReadView.Need.SNAPSHOT) {
-                return null;
-            }
-            throw stop;
         }
     }
 
@@ -121,7 +106,7 @@ final class OperationsRead {
     /** Applies the operations on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
         try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {
-            ReadView view = new ReadView(reading, snapshot, false, this::fits);
+            ReadView view = ReadView.waiting(reading, snapshot, this::fits);
             try {
                 List<Result> results = apply(view, true);
                 requireRights(); // The read may have waited, and has seen what was written meanwhile.
@@ -163,8 +148,16 @@ final class OperationsRead {
         return reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
     }
 
-    private void requireRights() {
+    /** Returns the keys that the operations name. */
+    private List<byte[]> requireRights() {
         Caller now = reading.caller.current();
-        operations.forEach(operation -> operation.keys().forEach(key -> now.require(Permission.READ, key)));
+        List<byte[]> keys = new ArrayList<>(operations.size());
+        for (Operation operation : operations) {
+            for (byte[] key : operation.keys()) {
+                now.require(Permission.READ, key);
+                keys.add(key);
+            }
+        }
+        return keys;
     }
 }

@@ -14,6 +14,7 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
@@ -26,7 +27,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The view of operations that only read: over a snapshot, or over the newest state. Only the newest state can change
+ * The view of operations that only read: over one revision, or over the newest state. Only the newest state can change
  * between two reads, and it must not between a head and its rows. Not thread-safe.
  */
 final class ReadView implements KeyView, ReadCosts {
@@ -67,12 +68,15 @@ final class ReadView implements KeyView, ReadCosts {
     private final Reading reading;
     private final Caller caller;
     private final StoredKeys keys;
-    private final boolean isSnapshot;
+    private final boolean isFixed;
     private final boolean resident;
     private final LongPredicate fits;
 
     /** The store's revision before the first read. */
     private final long revision;
+
+    /** The latest deadline that may have passed; -1 until a key has one. Keys of one revision share it. */
+    private long latestMicros = -1;
 
     private long valueBytes;
     private long heldBytes;
@@ -87,29 +91,35 @@ final class ReadView implements KeyView, ReadCosts {
 
     private @Nullable Stored head;
 
-    /**
-     * @param snapshot null to read the newest state
-     * @param resident whether the view must not wait for the disk
-     * @param fits tells whether there is memory for values of this size
-     */
-    ReadView(Reading reading, @Nullable Snapshot snapshot, boolean resident, LongPredicate fits) {
+    /** @param fixed keys of one revision; null to read the newest state */
+    private ReadView(Reading reading, @Nullable StoredKeys fixed, boolean resident, LongPredicate fits) {
         this.reading = reading;
         this.caller = reading.caller.current();
-        this.keys = snapshot == null ? reading.store.reader().newest() : StoredKeys.of(snapshot);
-        this.isSnapshot = snapshot != null;
+        this.keys = fixed == null ? reading.store.reader().newest() : fixed;
+        this.isFixed = fixed != null;
         this.resident = resident;
         this.fits = fits;
-        this.revision = reading.store.revision();
+        this.revision = isFixed ? 0 : reading.store.revision();
+    }
+
+    /**
+     * Creates a view that never waits for the disk, and so has no scans.
+     *
+     * @param moment null to read the newest state
+     * @param fits tells whether there is memory for values of this size
+     */
+    static ReadView resident(Reading reading, @Nullable MomentKeys moment, LongPredicate fits) {
+        return new ReadView(reading, moment, true, fits);
+    }
+
+    /** Like {@link #resident}, for a thread that may wait for the disk. */
+    static ReadView waiting(Reading reading, @Nullable Snapshot snapshot, LongPredicate fits) {
+        return new ReadView(reading, snapshot == null ? null : StoredKeys.of(snapshot), false, fits);
     }
 
     /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
     long bytes() {
         return Math.max(valueBytes, heldBytes);
-    }
-
-    /** Returns whether all reads so far have seen one revision. */
-    boolean isConsistent() {
-        return isSnapshot || reading.store.revision() == revision;
     }
 
     @Override
@@ -161,7 +171,13 @@ final class ReadView implements KeyView, ReadCosts {
     }
 
     private void requireTime(long deadlineMicros) {
-        if ((!isSnapshot || !reading.hasTime()) && reading.mayBeOverdue(deadlineMicros)) {
+        if (deadlineMicros == 0 || (isFixed && !resident && reading.hasTime())) {
+            return;
+        }
+        if (latestMicros < 0 || !isFixed) {
+            latestMicros = reading.latestMicros();
+        }
+        if (deadlineMicros <= latestMicros) {
             throw new Stop(Need.TIME);
         }
     }
@@ -174,12 +190,7 @@ final class ReadView implements KeyView, ReadCosts {
         }
         RowSource stored = new StoredRows(keys, this);
         return KeyRows.open(
-                key,
-                found,
-                isSnapshot ? stored : ofOneRevision(stored),
-                Thresholds.DEFAULTS,
-                this,
-                KeyRows.Owner.READER);
+                key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, KeyRows.Owner.READER);
     }
 
     /** Stops the operations before they see a row that is newer than its head. */
@@ -188,7 +199,7 @@ final class ReadView implements KeyView, ReadCosts {
             @Override
             public @Nullable Stored row(byte[] rowKey, boolean withValue) {
                 Stored row = newest.row(rowKey, withValue);
-                if (!isConsistent()) {
+                if (reading.store.revision() != revision) {
                     throw new Stop(Need.SNAPSHOT);
                 }
                 return row;

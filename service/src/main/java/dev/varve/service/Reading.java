@@ -68,6 +68,11 @@ final class Reading {
         return deadlineMicros != 0 && served.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
     }
 
+    /** Returns the latest deadline that may have passed. */
+    long latestMicros() {
+        return served.overdue().latestMicros(terms.consistency());
+    }
+
     /** Returns whether {@link #whenTimeIsLogged} has gone on. Then a {@link #snapshot} shows what has expired. */
     boolean hasTime() {
         return hasTime;

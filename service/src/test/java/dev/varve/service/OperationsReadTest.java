@@ -182,7 +182,7 @@ class OperationsReadTest {
             return requireNonNull(rows.get(row(first))).length;
         });
         assertThat(reader.answer).isCompletedWithValue("20");
-        assertThat(attempts[0]).isEqualTo(2);
+        assertThat(attempts[0]).isEqualTo(1);
         assertThat(reader.waits).isZero();
     }
 

@@ -82,7 +82,12 @@ public record User(String name, boolean disabled, List<Right> rights, List<Secre
 
     /** Returns the secret with an id, or null. */
     public @Nullable Secret secret(long id) {
-        return secrets.stream().filter(secret -> secret.id() == id).findFirst().orElse(null);
+        for (Secret secret : secrets) {
+            if (secret.id() == id) {
+                return secret;
+            }
+        }
+        return null;
     }
 
     /** Returns whether the user can administer the cluster: has the right, and a secret that has not expired. */

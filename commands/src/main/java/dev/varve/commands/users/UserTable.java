@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** All users as of one revision. Immutable. */
@@ -93,13 +94,16 @@ public final class UserTable {
      *
      * @param nowMicros the cluster time
      */
-    public @Nullable User get(String name, long secretId, long nowMicros) {
+    public @Nullable User get(String name, long secretId, LongSupplier nowMicros) {
         User user = users.get(name);
         if (user == null || user.isAnonymous()) {
             return user;
         }
         Secret secret = user.secret(secretId);
-        return user.disabled() || secret == null || secret.isExpired(nowMicros) ? null : user;
+        if (user.disabled() || secret == null) {
+            return null;
+        }
+        return secret.expiresMicros() != 0 && secret.isExpired(nowMicros.getAsLong()) ? null : user;
     }
 
     /** Returns whether some user has a secret with this id. */

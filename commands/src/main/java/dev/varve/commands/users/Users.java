@@ -64,9 +64,9 @@ public final class Users {
         return uses;
     }
 
-    /** Like {@link UserTable#get(String, long, long)}, but finds the user of the admin secret, too. */
+    /** Like {@link UserTable#get(String, long, LongSupplier)}, but finds the user of the admin secret, too. */
     public @Nullable User find(String name, long secretId) {
-        return name.equals(User.ADMIN_SECRET) ? ADMINISTRATOR : table.get(name, secretId, nowMicros());
+        return name.equals(User.ADMIN_SECRET) ? ADMINISTRATOR : table.get(name, secretId, clusterMicros);
     }
 
     /** Returns the cluster time in microseconds since 1970. */

@@ -55,9 +55,11 @@ class UserTableTest {
         assertThat(table.find(expired, NOW)).isNull();
         assertThat(table.find(wrong, NOW)).isNull();
         assertThat(table.find(Secret.generate(random), NOW)).isNull();
-        assertThat(table.get("app", Secret.id(valid), NOW)).isNotNull();
-        assertThat(table.get("app", Secret.id(expired), NOW)).isNull();
-        assertThat(table.get("app", 0, NOW)).as("a secret that was removed").isNull();
+        assertThat(table.get("app", Secret.id(valid), () -> NOW)).isNotNull();
+        assertThat(table.get("app", Secret.id(expired), () -> NOW)).isNull();
+        assertThat(table.get("app", 0, () -> NOW))
+                .as("a secret that was removed")
+                .isNull();
     }
 
     @Test

@@ -53,10 +53,10 @@ final class Authentication {
      * @throws ServiceException if its secret is not valid
      */
     @Nullable
-    Caller caller(@Nullable String authorization) {
+    Caller caller(@Nullable String authorization, long nowNanos) {
         Caller found = find(authorization);
         if (found != null && found.isAnonymous()) {
-            client.cameWithoutSecret();
+            client.cameWithoutSecret(nowNanos);
         }
         return found;
     }

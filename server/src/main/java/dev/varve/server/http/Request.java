@@ -60,7 +60,7 @@ record Request(
         Endpoints.Resource resource = Endpoints.at(head.method(), head.path());
         Caller sender = isOpen(head, resource)
                 ? authentication.callerIfValid(head.authorization())
-                : authentication.caller(head.authorization());
+                : authentication.caller(head.authorization(), nowNanos);
         if (resource == null) {
             throw new ProblemException(
                     ErrorCode.NO_SUCH_ROUTE,

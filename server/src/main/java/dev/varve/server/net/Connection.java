@@ -55,6 +55,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     private long unansweredBytes;
     private long suspensions;
+    private long answerNanos;
     private boolean inReadBurst;
     private boolean unflushed;
     private boolean answeredMark;
@@ -288,8 +289,12 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Sends the answers that are ready, in the order of the requests, and continues with the next request. */
     public final void sendAnswers() {
         answeredMark = false;
-        boolean sent = false;
+        PendingAnswer first = unanswered.peek();
+        if (first == null || !first.answerable()) {
+            return;
+        }
         long now = loop.now();
+        answerNanos = now;
         for (PendingAnswer next = unanswered.peek(); next != null && next.answerable(); next = unanswered.peek()) {
             unanswered.remove();
             unansweredBytes -= next.leaseBytes();
@@ -297,16 +302,18 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
                     && closesAfterThis(); // Otherwise another request is in progress.
             encode(next, last);
             count(next.request(), next.error(), now);
-            sent = true;
             if (last) {
                 end();
                 return;
             }
         }
-        if (sent) {
-            flush();
-            intake().advance();
-        }
+        flush();
+        intake().advance();
+    }
+
+    /** When the answers that are being {@linkplain #encode encoded} were ready. They share one look at the clock. */
+    protected final long answerNanos() {
+        return answerNanos;
     }
 
     /** Returns whether the answer that is about to be sent is the last one of this connection. */

@@ -141,7 +141,9 @@ public final class EventLoopContext {
             PendingAnswer next = answer.previouslyCompleted;
             answer.previouslyCompleted = null;
             answer.settleByResult();
-            network.memory().release(answer.leaseBytes());
+            if (answer.leaseBytes() > 0) {
+                network.memory().release(answer.leaseBytes());
+            }
             answer.connection().guard(answer::completed);
             if (answer.connection().markAnswered()) {
                 answered.add(answer.connection());

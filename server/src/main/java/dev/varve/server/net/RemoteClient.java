@@ -44,9 +44,8 @@ public final class RemoteClient {
     }
 
     /** Records a request without a secret, so that an operator sees which clients still need one. */
-    public void cameWithoutSecret() {
+    public void cameWithoutSecret(long now) {
         loop.metrics().cameWithoutSecret();
-        long now = loop.now();
         if (now - notedNanos >= NOTED_NANOS) {
             notedNanos = now;
             loop.network().anonymousClients().note(address);

@@ -77,9 +77,7 @@ final class KeyspaceInfo extends PendingRead implements ResultsReader {
             lines.append(keys > COUNTED_MAX ? ofStore(connection(), number) : line(number, keys, both >> Integer.SIZE));
         }
         Plan plan = reply.apply(lines.toString());
-        reply(
-                REPLY_BYTES,
-                out -> plan.reply().write(List.of(), connection().server().now(), out));
+        reply(REPLY_BYTES, out -> plan.reply().write(List.of(), connection().server()::now, out));
     }
 
     /** The lower half of the number counts the keys, and the upper half those with a deadline. */

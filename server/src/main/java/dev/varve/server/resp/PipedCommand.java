@@ -10,13 +10,14 @@ import dev.varve.redis.Task;
 import dev.varve.service.Caller;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A command or a transaction that a {@link Pipeline} carries out, and its reply. Used only on the event loop. */
 class PipedCommand extends RespConnection.Reply {
 
     private static final int VALUE_HEAD_BYTES = 16;
+
+    private final RespConnection connection;
 
     /** The user who sent the command. The connection may have another one when it is submitted. */
     final Caller caller;
@@ -59,6 +60,7 @@ class PipedCommand extends RespConnection.Reply {
             Map<byte[], Long> watched,
             long leaseBytes) {
         super(connection, request, leaseBytes);
+        this.connection = connection;
         this.caller = caller;
         this.task = task;
         this.direct = direct;
@@ -72,9 +74,8 @@ class PipedCommand extends RespConnection.Reply {
     }
 
     /** Takes the results of the operations, or null if a watched key has changed. */
-    final void succeed(@Nullable List<Result> found, Times when) {
+    final void succeed(@Nullable List<Result> found) {
         results = found;
-        times = when;
         end(null);
     }
 
@@ -107,7 +108,13 @@ class PipedCommand extends RespConnection.Reply {
         if (results == null) {
             out.nilArray();
         } else {
-            submitted.reply().write(results, Objects.requireNonNull(times), out);
+            submitted.reply().write(results, this::times, out);
         }
+    }
+
+    /** All replies of a transaction have one time. */
+    private Times times() {
+        times = times == null ? connection.server().now() : times;
+        return times;
     }
 }

@@ -3,7 +3,6 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.RedisCall;
@@ -138,12 +137,11 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** Gives each command its part of the results; null if a watched key has changed. */
     final void succeed(@Nullable List<Result> results) {
-        Times times = connection.server().now();
         close();
         int begin = 0;
         for (PipedCommand command : commands) {
             int end = begin + command.submitted.operations().size();
-            command.succeed(results == null || !isShared() ? results : results.subList(begin, end), times);
+            command.succeed(results == null || !isShared() ? results : results.subList(begin, end));
             begin = end;
         }
         connection.plans().answered(true);

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Times;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyBytes;
@@ -72,9 +73,10 @@ final class PlanRunner {
     void run(Request request, Task task, Map<byte[], Long> watched) {
         Plan direct = task.plan(Task.Form.DIRECT);
         if (direct.operations().isEmpty()) {
-            connection.answer(
-                    request,
-                    out -> direct.reply().write(List.of(), connection.server().now(), out));
+            connection.answer(request, out -> {
+                Times now = connection.server().now();
+                direct.reply().write(List.of(), () -> now, out);
+            });
             return;
         }
         Caller caller = connection.login().caller(); // Before the lease is taken, since this can fail.

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * @param categories for access control lists
  * @param planner null if no transaction can carry out the command
  * @param subcommands the number of arguments for each subcommand, as in {@code arity}; empty if there are none
+ * @param kind the kind of operation, for the metrics
+ * @param isOpen whether clients may send the command before they log in
  */
 record RespCommand(
         String name,
@@ -31,7 +33,31 @@ record RespCommand(
         List<String> flags,
         Handler handler,
         @Nullable Planner planner,
-        Map<String, Integer> subcommands) {
+        Map<String, Integer> subcommands,
+        OperationKind kind,
+        boolean isOpen) {
+
+    private RespCommand(
+            String name,
+            int arity,
+            Keys keys,
+            List<String> categories,
+            List<String> flags,
+            Handler handler,
+            @Nullable Planner planner,
+            Map<String, Integer> subcommands) {
+        this(
+                name,
+                arity,
+                keys,
+                categories,
+                flags,
+                handler,
+                planner,
+                subcommands,
+                kind(name, keys, flags),
+                flags.contains("no_auth"));
+    }
 
     /**
      * Creates a command.
@@ -169,11 +195,6 @@ record RespCommand(
         }
     }
 
-    /** Returns whether clients may send the command before they log in. */
-    boolean isOpen() {
-        return flags.contains("no_auth");
-    }
-
     /** Returns whether the command is carried out at once in an open transaction. */
     boolean endsQueue() {
         return switch (name) {
@@ -204,8 +225,7 @@ record RespCommand(
         return first > 0 && first == keys.last() && first < arguments.size() ? arguments.bytes(first) : null;
     }
 
-    /** The kind of operation, for the metrics. */
-    OperationKind kind() {
+    private static OperationKind kind(String name, Keys keys, List<String> flags) {
         if (keys.first() == 0 && keys.finder() == null) {
             return name.equals("keys") || name.equals("scan") ? OperationKind.RANGE : OperationKind.OTHER;
         }

@@ -208,7 +208,7 @@ final class RespConnection extends Connection {
             }
             command.check(arguments);
             if (!command.isOpen()) {
-                requireUser();
+                requireUser(request);
             }
             accepted = true;
             if (queue.isOpen() && !command.endsQueue()) {
@@ -254,7 +254,7 @@ final class RespConnection extends Connection {
     }
 
     /** Refuses a command if the client has no rights. A connection whose user is gone is closed. */
-    private void requireUser() {
+    private void requireUser(Request request) {
         if (server.awaited() != null) {
             throw new CommandException("LOADING " + server.awaited());
         }
@@ -268,7 +268,7 @@ final class RespConnection extends Connection {
             throw e;
         }
         if (caller.isAnonymous()) {
-            login.client().cameWithoutSecret();
+            login.client().cameWithoutSecret(request.startNanos());
             caller.require(Permission.ANY_USER);
         }
     }
@@ -407,7 +407,7 @@ final class RespConnection extends Connection {
         } else {
             writer.error(Errors.text(problem));
         }
-        server.commandCounts().answered(reply.request(), writer.writtenError(), loop().now());
+        server.commandCounts().answered(reply.request(), writer.writtenError(), answerNanos());
         writeLarge();
     }
 
