@@ -58,6 +58,9 @@ public final class TableWriter {
 
     private static final int ATTRIBUTES_VERSION = 4;
 
+    /** After so many data blocks in a row that did not compress, only every n-th block is tried. */
+    private static final int PLAIN_BLOCKS = 16;
+
     private static final int BUFFER_BYTES = 256 << 10;
 
     private final StoreFile file;
@@ -75,6 +78,9 @@ public final class TableWriter {
 
     /** The newest revision in the current group of data blocks. */
     private long groupRevision;
+
+    /** Number of data blocks since the last compressed one. */
+    private int plainBlocks;
 
     private long offset;
     private long[] hashes = new long[1024];
@@ -183,7 +189,11 @@ public final class TableWriter {
 
     private void finishData() throws IOException {
         byte[] lastKey = data.lastKey();
-        blocks.add(new IndexItem(lastKey, writeBlock(data.finishCompressed(codec, id, offset))));
+        int plainBytes = data.sizeBytes();
+        boolean tries = plainBlocks < PLAIN_BLOCKS || plainBlocks % PLAIN_BLOCKS == 0;
+        ByteBuffer block = tries ? data.finishCompressed(codec, id, offset) : data.finish(id, offset);
+        plainBlocks = block.remaining() < plainBytes ? 0 : plainBlocks + 1;
+        blocks.add(new IndexItem(lastKey, writeBlock(block)));
         if (blocks.size() % GROUP_BLOCKS == 0) {
             endGroup();
         }

@@ -13,6 +13,7 @@ import dev.varve.storage.log.TestSegments;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -78,6 +79,19 @@ class TableWriterTest {
     void aCompressedValueCountsAsLongAsItStands() throws IOException {
         add("a", pointer(4, 1, 1000).movedTo(LogPosition.of(1, 64), Codec.LZ4.flags(), 400));
         assertThat(writer.finish().segmentBytes()).isEqualTo(Map.of(200L, 419L));
+    }
+
+    @Test
+    void blocksAreCompressedAgainSoonAfterManyThatCouldNotBe() throws IOException {
+        Random random = new Random(1);
+        for (int i = 0; i < 20_000; i++) {
+            byte[] value = new byte[250];
+            if (i < 2_000) {
+                random.nextBytes(value);
+            }
+            add("%05d".formatted(i), new IndexEntry(EntryKind.INLINE, 1, 0, value.length, random.nextInt(), value));
+        }
+        assertThat(writer.finish().sizeBytes()).isLessThan(2_000 * 270 + 18_000 * 40);
     }
 
     @Test
