@@ -2,6 +2,7 @@ package dev.varve.storage.maintenance;
 
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.versions.TimeLine;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.DoubleSupplier;
@@ -24,6 +25,12 @@ public final class WritePacer {
 
     /** The rate with a debt of 1, in bytes of log a second. */
     static final double SLOWEST = 1 << 20;
+
+    /** Writes up to this size are so many that only few of them should wait. */
+    private static final int SMALL_BYTES = 512;
+
+    /** Small writes wait only when their delays add up to this. Then they also cause fewer context switches. */
+    private static final long SMALL_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final TimeLine time;
     private final DoubleSupplier flushDebt;
@@ -63,7 +70,8 @@ public final class WritePacer {
 
     /** How long a write should wait now. Reserves its time on the time line. */
     long delayNanos(long bytes, double debt) {
-        return time.take(bytes, TimeLine.between(FASTEST, SLOWEST, debt));
+        double rate = TimeLine.between(FASTEST, SLOWEST, debt);
+        return bytes <= SMALL_BYTES ? time.take(bytes, rate, SMALL_WAIT_NANOS) : time.take(bytes, rate);
     }
 
     /** How long writers were delayed because flushing was behind. */

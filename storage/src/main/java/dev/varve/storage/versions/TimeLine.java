@@ -28,10 +28,15 @@ public final class TimeLine {
 
     /** Reserves the time that a number of bytes needs at a rate. Returns how long to wait. */
     public long take(long bytes, double bytesPerSecond) {
+        return take(bytes, bytesPerSecond, SHORTEST_NANOS);
+    }
+
+    /** Like {@link #take(long, double)}, but a wait below {@code shortestNanos} adds to the next one. */
+    public long take(long bytes, double bytesPerSecond, long shortestNanos) {
         long cost = (long) (bytes * TimeUnit.SECONDS.toNanos(1) / bytesPerSecond);
         long now = ticker.nanos();
         long end = taken.updateAndGet(before -> Math.min(Math.max(before, now) + cost, now + LONGEST_NANOS));
-        return end - now < SHORTEST_NANOS ? 0 : end - now;
+        return end - now < shortestNanos ? 0 : end - now;
     }
 
     /** Interpolates geometrically between two rates, by a share from 0 to 1. */

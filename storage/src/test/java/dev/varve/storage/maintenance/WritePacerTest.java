@@ -58,6 +58,17 @@ class WritePacerTest {
     }
 
     @Test
+    void fewerThanOneInAHundredSmallWritesWaits() {
+        int waits = 0;
+        for (int i = 0; i < 100_000; i++) {
+            long delay = pacer.delayNanos(WRITE, 0.4);
+            waits += delay > 0 ? 1 : 0;
+            now += 4_000 + delay;
+        }
+        assertThat(waits).isBetween(1, 999);
+    }
+
+    @Test
     void writersShareOneRate() {
         for (int i = 1; i <= 8; i++) {
             assertThat(pacer.delayNanos(1 << 10, 1)).isBetween(i * SECOND / 1024 - i, i * SECOND / 1024);
