@@ -11,6 +11,9 @@ import java.util.concurrent.atomic.LongAdder;
 /** Counts what a store does, and passes events on to listeners. Thread-safe. */
 final class StoreCounters implements StateListener {
 
+    /** A change counts as much load as this many reads, and one more for each KiB. */
+    private static final int CHANGE_LOAD = 10;
+
     private final List<StoreListener> listeners = new CopyOnWriteArrayList<>();
     private final LongAdder gets = new LongAdder();
     private final LongAdder writes = new LongAdder();
@@ -56,6 +59,11 @@ final class StoreCounters implements StateListener {
         compactedBytes.add(writtenBytes);
         movedBytes.add(moved);
         listeners.forEach(listener -> listener.compacted(nanos, readBytes, writtenBytes));
+    }
+
+    @Override
+    public long load() {
+        return gets.sum() + CHANGE_LOAD * mutations.sum() + (bytesWritten.sum() >> 10);
     }
 
     StoreStats stats(

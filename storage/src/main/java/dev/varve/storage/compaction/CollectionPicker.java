@@ -28,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Passes are large for two reasons. With few victims in each pass, the index would be rewritten over and over, just
  * when collection is behind. And large passes leave fewer overlapping runs of value segments.
+ *
+ * <p>A quiet store also starts a pass for compression, for key order, or for less dead space ({@link #pickAtRest}).
  */
 public final class CollectionPicker {
 
@@ -54,6 +56,24 @@ public final class CollectionPicker {
 
     /** A segment with a smaller dead part is never a victim. */
     static final double LEAST_DEAD = 0.2;
+
+    /** At rest, a segment is a victim if moving its values gains this part of its size. */
+    private static final double REST_LEAST_GAIN = 1.0 / 8;
+
+    /**
+     * At rest, passes start if they gain this part of all files. A pass rewrites the tables, so the next backup must
+     * copy them again. A few new keys are not worth that.
+     */
+    private static final double REST_BEGIN = 1.0 / 16;
+
+    /** At rest, passes do not start for a smaller gain. */
+    public static final long REST_BEGIN_BYTES = 16 << 20;
+
+    /** Passes that have started go on until the gain is this part of the gain for which they start. */
+    private static final double REST_END = 1.0 / 4;
+
+    /** Putting scattered values in key order counts as a gain of this part of their size. */
+    private static final double ORDER_GAIN = 1.0 / 4;
 
     private final long leastBytes;
 
@@ -119,6 +139,74 @@ public final class CollectionPicker {
             room -= moved;
         }
         return victims;
+    }
+
+    /**
+     * The first step of a pass in a quiet store. Its victims are the segments that are better as new value segments:
+     * smaller, or in key order. New value segments gain nothing, so no value is moved twice without a write.
+     *
+     * @param levels the tables of each level; all of them may be rewritten
+     * @param segments the segments that may be collected, oldest first
+     * @param use the space use, with these segments
+     * @param started true if the last pass was one at rest
+     * @return null if the gain is too small, or if the disk lacks space
+     */
+    public static @Nullable CollectionStep pickAtRest(
+            List<List<TableInfo>> levels,
+            List<Collectable> segments,
+            SpaceUse use,
+            SpaceUse.Hiding hiding,
+            ColdLog cold,
+            boolean started) {
+        List<Collectable> worthwhile = segments.stream()
+                .filter(segment -> gain(segment, use, cold) >= REST_LEAST_GAIN * segment.sizeBytes())
+                .sorted(Comparator.comparingDouble(segment -> -gain(segment, use, cold) / segment.sizeBytes()))
+                .toList();
+        double gain = worthwhile.stream()
+                .mapToDouble(segment -> gain(segment, use, cold))
+                .sum();
+        double begin = Math.max(REST_BEGIN_BYTES, REST_BEGIN * use.fileBytes());
+        long spare = cold.spareBytes()
+                - levels.stream().mapToLong(Compaction::sizeBytes).sum();
+        if (spare <= 0 || gain + use.likelyHiddenBytes() < (started ? REST_END * begin : begin)) {
+            return null;
+        }
+        // Hidden entries go first. Only then the tables show how much of each segment is dead.
+        CollectionStep first = use.likelyHiddenBytes() >= REST_END * begin ? stalest(levels, Set.of(), hiding) : null;
+        return first != null || gain < REST_END * begin
+                ? first
+                : next(levels, victimsAtRest(worthwhile, use, cold, spare), Set.of());
+    }
+
+    /**
+     * The first segments whose values fit into the spare space, even uncompressed. Their copies keep the files below
+     * {@value #BEGIN} times the live data, so that writers who interrupt the pass are not slowed.
+     */
+    private static Set<Long> victimsAtRest(List<Collectable> segments, SpaceUse use, ColdLog cold, long spareBytes) {
+        long live = use.liveBytes() - use.likelyHiddenBytes();
+        double room = Math.max(BEGIN * live - use.fileBytes(), ROOM * live);
+        long spare = spareBytes;
+        Set<Long> victims = new HashSet<>();
+        for (Collectable segment : segments) {
+            room -= movedBytes(segment, use, cold);
+            spare -= segment.sizeBytes() - use.dead(segment);
+            if (spare < 0 || (room < 0 && !victims.isEmpty())) {
+                break;
+            }
+            victims.add(segment.id());
+        }
+        return victims;
+    }
+
+    /** The bytes that moving the values of a segment frees, plus the worth of their key order. */
+    private static double gain(Collectable segment, SpaceUse use, ColdLog cold) {
+        double moved = movedBytes(segment, use, cold);
+        boolean scattered = cold.scattered() && cold.ids().contains(segment.id());
+        return segment.sizeBytes() - moved + (scattered ? ORDER_GAIN * moved : 0);
+    }
+
+    private static double movedBytes(Collectable segment, SpaceUse use, ColdLog cold) {
+        return (segment.sizeBytes() - use.dead(segment)) * (cold.ids().contains(segment.id()) ? cold.storedPart() : 1);
     }
 
     /**

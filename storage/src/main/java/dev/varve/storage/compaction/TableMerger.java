@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -78,8 +79,18 @@ public final class TableMerger {
      * @throws InterruptedIOException if the merge was cancelled. After any exception all new files have been deleted
      */
     public MergeResult write(MergeRequest merge) throws IOException {
+        return write(merge, () -> true);
+    }
+
+    /**
+     * Like {@link #write(MergeRequest)}, for a merge that may stop moving values. It then still writes all entries, so
+     * the values that it has moved stay moved.
+     *
+     * @param moving checked after each batch of values; once it is false, the other values stay in their victims
+     */
+    public MergeResult write(MergeRequest merge, BooleanSupplier moving) throws IOException {
         Sequence tables = new Sequence(merge);
-        ValueMover mover = new ValueMover(segments, values.newRun(), merge.victims(), inlineBytesMax, tables);
+        ValueMover mover = new ValueMover(segments, values.newRun(), merge.victims(), moving, inlineBytesMax, tables);
         Output output = new Output(mover);
         RemovedRuns removed = merge.removed();
         try {

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 
 /**
  * Moves values out of victims, while their entries are written to a table. Values are read, verified, and written to
@@ -50,6 +51,7 @@ final class ValueMover {
     /** Numbers of the victims. */
     private final BitSet victims = new BitSet();
 
+    private final BooleanSupplier goesOn;
     private final int inlineBytesMax;
     private final Target target;
     private final List<Row> batch = new ArrayList<>();
@@ -84,11 +86,18 @@ final class ValueMover {
      * @param segments the segments that entries point to
      * @param run receives the moved values
      * @param victims ids of the segments whose values are moved
+     * @param goesOn checked after each batch; once it is false, the other values stay in their victims
      * @param inlineBytesMax largest value that a table stores inline. A larger inline value is moved to a value
      *     segment, too
      * @param target receives the entries
      */
-    ValueMover(SegmentSet segments, ValueRunWriter run, Set<Long> victims, int inlineBytesMax, Target target) {
+    ValueMover(
+            SegmentSet segments,
+            ValueRunWriter run,
+            Set<Long> victims,
+            BooleanSupplier goesOn,
+            int inlineBytesMax,
+            Target target) {
         this.segments = segments;
         this.run = run;
         for (long id : victims) {
@@ -98,6 +107,7 @@ final class ValueMover {
                 this.victims.set(victim.number());
             }
         }
+        this.goesOn = goesOn;
         this.inlineBytesMax = inlineBytesMax;
         this.target = target;
     }
@@ -123,6 +133,9 @@ final class ValueMover {
         batchBytes += moves || outgrown ? entry.frameBytes(keyLength) : 0;
         if (batch.size() >= BATCH_ENTRIES || batchBytes >= BATCH_BYTES) {
             pass();
+            if (!goesOn.getAsBoolean()) {
+                victims.clear();
+            }
         }
     }
 

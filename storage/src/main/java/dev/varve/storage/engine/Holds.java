@@ -2,12 +2,14 @@ package dev.varve.storage.engine;
 
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,6 +22,9 @@ final class Holds implements AutoCloseable {
     private static final Logger logger = LoggerFactory.getLogger(Holds.class);
 
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+    /** For so long after a backup, a further backup finds the same cold files. */
+    private static final long AFTER_BACKUP_NANOS = TimeUnit.MINUTES.toNanos(10);
 
     /** With space for less log than this, no files are held for a backup. Equals two usual segments. */
     private static final long LEAST_ROOM_BYTES = 128L << 20;
@@ -36,6 +41,7 @@ final class Holds implements AutoCloseable {
     }
 
     private final Log log;
+    private final Ticker ticker;
     private final Map<String, Hold> holds = new ConcurrentHashMap<>();
 
     /** Held while a hold is made, so that the store does not close meanwhile. */
@@ -44,8 +50,12 @@ final class Holds implements AutoCloseable {
     /** Guarded by the lock. */
     private boolean closed;
 
-    Holds(Log log) {
+    /** When the hold of a backup was last seen; null if there was none. */
+    private volatile @Nullable Long backupNanos;
+
+    Holds(Log log, Ticker ticker) {
         this.log = log;
+        this.ticker = ticker;
     }
 
     /** Makes a hold. Ends an earlier hold of the same name. */
@@ -62,12 +72,24 @@ final class Holds implements AutoCloseable {
             if (earlier != null) {
                 earlier.files.end("a new hold has replaced it");
             }
+            if (forBackup) {
+                backupNanos = ticker.nanos();
+            }
             HeldFiles files = linking.link();
             holds.put(name, new Hold(files, forBackup));
             return files;
         } finally {
             lock.unlock();
         }
+    }
+
+    /**
+     * True if files should not be rewritten without need. During a hold the old files would stay on the disk. Soon
+     * after a backup the next backup would have to copy everything again.
+     */
+    boolean keepFiles() {
+        Long backup = backupNanos;
+        return !holds.isEmpty() || (backup != null && ticker.nanos() - backup < AFTER_BACKUP_NANOS);
     }
 
     private boolean lacksRoom() {
@@ -77,6 +99,9 @@ final class Holds implements AutoCloseable {
     /** Ends the holds of backups that are unused or fill the disk. To be called about once a second. */
     void look() {
         holds.forEach((name, hold) -> {
+            if (hold.forBackup) {
+                backupNanos = ticker.nanos();
+            }
             if (hold.files.hasEnded()) {
                 holds.remove(name, hold);
             } else if (hold.forBackup && hold.files.idleNanos() >= IDLE_NANOS) {

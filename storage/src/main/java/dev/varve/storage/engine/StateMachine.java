@@ -27,6 +27,7 @@ import dev.varve.storage.maintenance.IdleFlush;
 import dev.varve.storage.maintenance.IdleShrink;
 import dev.varve.storage.maintenance.Idleness;
 import dev.varve.storage.maintenance.MergePacer;
+import dev.varve.storage.maintenance.Quiet;
 import dev.varve.storage.maintenance.Repairer;
 import dev.varve.storage.maintenance.Scrubber;
 import dev.varve.storage.maintenance.StateSizes;
@@ -116,7 +117,7 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
-        this.holds = new Holds(log);
+        this.holds = new Holds(log, environment.ticker());
         try {
             applier.endReplay();
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {
@@ -140,7 +141,7 @@ public final class StateMachine implements Closeable {
             Idleness idleness = new Idleness(environment.ticker(), visible::revision);
             IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
-                    idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSegments);
+                    idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
             upkeep.start(new Background(
                     directory,
                     options,
@@ -153,6 +154,7 @@ public final class StateMachine implements Closeable {
                     new ReadHorizon(visible::revision, () -> lastCheckpoint().revision(), snapshots),
                     mergePacer,
                     damages,
+                    new Quiet(environment.ticker(), () -> listener.load() + cache.lookups(), holds::keepFiles),
                     () -> {
                         holds.look();
                         flushDeletes();

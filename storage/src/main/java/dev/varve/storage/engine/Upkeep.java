@@ -95,7 +95,7 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** Deletes segments that are no longer needed. */
-    void releaseSegments() {
+    private void releaseSegments() {
         Background running = background;
         if (running == null) {
             return;
@@ -105,6 +105,11 @@ final class Upkeep implements AutoCloseable {
         } catch (IOException e) {
             logger.warn("segments that are not needed cannot be removed now: {}", e.getMessage());
         }
+    }
+
+    /** See {@link dev.varve.storage.versions.VersionEditor#releaseSealed}. */
+    void releaseSealed() throws IOException {
+        background().editor().releaseSealed();
     }
 
     /** Ends the threads, and waits for them. */

@@ -1,6 +1,6 @@
 package dev.varve.storage.files;
 
-/** Receives measurements of the state machine. */
+/** Receives measurements of the state machine, and tells it how much clients use the store. */
 public interface StateListener {
 
     /**
@@ -30,4 +30,9 @@ public interface StateListener {
      * @param movedBytes bytes of values that were moved to other files
      */
     void compacted(long nanos, long readBytes, long writtenBytes, long movedBytes);
+
+    /** The load of clients so far, counted in reads of single keys. */
+    default long load() {
+        return 0;
+    }
 }

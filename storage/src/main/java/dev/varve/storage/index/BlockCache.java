@@ -261,6 +261,11 @@ public final class BlockCache {
         return (int) hash & (heads.length - 1);
     }
 
+    /** Number of lookups so far. */
+    public long lookups() {
+        return hits.sum() + misses.sum();
+    }
+
     /** The current metrics. */
     public Figures figures() {
         long bytes;

@@ -245,7 +245,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** Returns the reserved size of the spare, or 0 if there is none. */
-    private int spareBytes() {
+    int spareBytes() {
         Fresh ready = spare;
         return ready == null || !segmentFiles.reservesSpace() ? 0 : ready.capacity();
     }

@@ -77,7 +77,7 @@ public final class SegmentSet implements Closeable {
     }
 
     /** Returns the disk space of all segments. */
-    synchronized long bytes() {
+    public synchronized long bytes() {
         long bytes = 0;
         for (int i = 0; i < size; i++) {
             Segment segment = byNumber[i];

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.Set;
 
 /**
- * Replaces the last segment of the log and the spare one by small ones, after a store has become small. Does nothing
+ * Replaces the last segment of the log and the spare one by small ones, while nobody writes. Does nothing
  * while the disk has little free space: entries in the log may rely on the space of the large segments.
  */
 public final class SegmentShrinker {
@@ -22,20 +22,29 @@ public final class SegmentShrinker {
         this.allocator = writer.allocator();
     }
 
-    /** True if the last segment is much larger than a store of this size needs. */
-    public boolean isOversized(long storedBytes) {
-        return writer.active().capacity() / OVERSIZE > Math.max(storedBytes, allocator.preparedBytes());
+    /** True if the last segment is much larger than this size. */
+    public boolean isLastOversized(long wantedBytes) {
+        return isOversized(writer.active().capacity(), wantedBytes);
+    }
+
+    /** True if the spare segment is much larger than this size. */
+    public boolean isSpareOversized(long wantedBytes) {
+        return isOversized(allocator.spareBytes(), wantedBytes);
+    }
+
+    private boolean isOversized(int capacity, long wantedBytes) {
+        return capacity / OVERSIZE > Math.max(wantedBytes, allocator.preparedBytes());
     }
 
     /**
      * Seals a large last segment, and lets the log continue in a small one.
      *
-     * @param storedBytes size of the store, which decides how large the new segment is
+     * @param wantedBytes size of the new segment
      * @return true if the log continues in another segment
      */
-    public boolean shrinkLast(long storedBytes) throws IOException {
+    public boolean shrinkLast(long wantedBytes) throws IOException {
         Segment before = writer.active();
-        if (!allocator.fitSpare(storedBytes, false)) {
+        if (!allocator.fitSpare(wantedBytes, false)) {
             return false;
         }
         if (!log.commitLock().tryLock()) { // The commit may wait for the flusher, on whose thread this runs.
@@ -50,10 +59,10 @@ public final class SegmentShrinker {
     }
 
     /**
-     * Replaces the spare segment by one for a store of this size, which also holds the record that it was {@linkplain
+     * Replaces the spare segment by one of this size, which also holds the record that it was {@linkplain
      * LogSpace#prepareFor prepared for}.
      */
-    public void shrinkSpare(long storedBytes) throws IOException {
-        var _ = allocator.fitSpare(storedBytes, true);
+    public void shrinkSpare(long wantedBytes) throws IOException {
+        var _ = allocator.fitSpare(wantedBytes, true);
     }
 }

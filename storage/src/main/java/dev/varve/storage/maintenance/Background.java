@@ -47,6 +47,7 @@ public final class Background implements AutoCloseable {
      *
      * @param tables creates the reader of a table that the manifest lists
      * @param valueSegments creates the value segments for moved values
+     * @param quiet tells when cold log may be rewritten
      * @param idle called about once a second: see {@link Flusher}
      */
     public Background(
@@ -61,6 +62,7 @@ public final class Background implements AutoCloseable {
             ReadHorizon readers,
             MergePacer pacer,
             Damages damages,
+            Quiet quiet,
             Runnable idle,
             Repairer.Flush flush,
             StateListener listener) {
@@ -77,7 +79,7 @@ public final class Background implements AutoCloseable {
                 options.inlineValueBytes(),
                 options.codec());
         this.editor = new VersionEditor(directory, log, versions, tables, merger, damages, owner == LogOwner.GROUP);
-        this.collector = new Collector(log, editor, manifest::state, readers, options.segmentBytes(), damages);
+        this.collector = new Collector(log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
         CompactionPicker picker = new CompactionPicker(options.memtableBytes());
         CompactionRunner runner = new CompactionRunner(
                 environment.ticker(), versions, editor, merger, collector, picker, readers, pacer, listener);
@@ -99,6 +101,7 @@ public final class Background implements AutoCloseable {
                 damages,
                 options.memtableBytes(),
                 flush);
+        ColdLogSurvey survey = new ColdLogSurvey(quiet, log, versions, editor, options, compactor::surveyed);
         this.flusher = new Flusher(
                 environment.ticker(),
                 log,
@@ -107,7 +110,10 @@ public final class Background implements AutoCloseable {
                 editor,
                 merger,
                 readers,
-                idle,
+                () -> {
+                    idle.run();
+                    survey.look();
+                },
                 compactor::flushed,
                 listener);
     }

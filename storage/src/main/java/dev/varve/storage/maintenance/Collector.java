@@ -1,5 +1,6 @@
 package dev.varve.storage.maintenance;
 
+import dev.varve.storage.compaction.ColdLog;
 import dev.varve.storage.compaction.CollectionPicker;
 import dev.varve.storage.compaction.CollectionStep;
 import dev.varve.storage.compaction.Compaction;
@@ -25,6 +26,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -48,11 +50,21 @@ final class Collector {
     private final ReadHorizon readers;
     private final CollectionPicker picker;
     private final Damages damages;
+    private final Quiet quiet;
 
     /** Guarded by this, like the following fields. */
     private Set<Long> victims = Set.of();
 
     private final Set<Long> unreadable = new HashSet<>();
+
+    /** The last report about the cold log; null if there was none since the store became quiet. */
+    private @Nullable ColdLog cold;
+
+    /** True if the current pass was started because the store is quiet. It ends when clients return. */
+    private boolean resting;
+
+    /** True from the first pass at rest until no further one is worthwhile. Clients do not reset it. */
+    private boolean restStarted;
 
     /**
      * The regarded revision of rewritten tables, by table id: the newest revision in the tables above at the time of
@@ -88,8 +100,9 @@ final class Collector {
      *
      * @param shortages number of merges that had failed for lack of space
      * @param oldest the lowest revision that was read or could be read later
+     * @param resting true if the merge is part of a pass at rest
      */
-    record Begin(int shortages, long oldest) {}
+    record Begin(int shortages, long oldest, boolean resting) {}
 
     /** How far collection was behind at the last flush or merge. */
     private volatile double debt;
@@ -129,12 +142,14 @@ final class Collector {
             Supplier<ManifestState> manifest,
             ReadHorizon readers,
             int segmentBytes,
-            Damages damages) {
+            Damages damages,
+            Quiet quiet) {
         this.log = log;
         this.editor = editor;
         this.manifest = manifest;
         this.readers = readers;
         this.damages = damages;
+        this.quiet = quiet;
         this.picker = new CollectionPicker(segmentBytes / LEAST_PART);
     }
 
@@ -145,17 +160,52 @@ final class Collector {
      * @param underWay true while another step runs; then no new pass starts
      */
     synchronized @Nullable Compaction next(Levels tables, Set<Long> held, boolean underWay) {
+        if (cold != null && (isScarce() || !quiet.lasts())) {
+            cold = null;
+            victims = resting ? Set.of() : victims;
+            resting = false;
+        }
+        if (resting && underWay) { // One step at a time leaves a processor to clients.
+            return null;
+        }
         covers.look(tables);
         List<Collectable> segments = worthMoving();
         int most = isScarce() ? 1 : Integer.MAX_VALUE;
         CollectionStep next =
                 picker.pick(tables.infos(), segments, otherBytes(segments), victims, underWay ? 0 : most, held, hiding);
+        if (next != null) {
+            resting &= !next.victims().isEmpty() && victims.containsAll(next.victims());
+        } else if (held.isEmpty()) {
+            next = nextAtRest(tables, segments);
+            resting = next != null;
+        }
         if (next == null) {
-            victims = underWay ? victims : Set.of();
+            victims = underWay || resting ? victims : Set.of();
             return null;
         }
         victims = next.victims();
         return next.step();
+    }
+
+    private @Nullable CollectionStep nextAtRest(Levels tables, List<Collectable> segments) {
+        ColdLog known = cold;
+        if (known == null) {
+            return null;
+        }
+        CollectionStep next = CollectionPicker.pickAtRest(
+                tables.infos(), segments, use(tables, segments), hiding, known, restStarted);
+        restStarted = next != null;
+        return next;
+    }
+
+    /** Records that the store is quiet, and what its cold log is like. */
+    synchronized void surveyed(ColdLog found) {
+        cold = found;
+    }
+
+    /** Tells a merge whether it should still move values. At rest it stops when clients return. */
+    BooleanSupplier moving(Begin begin) {
+        return begin.resting ? quiet::lasts : () -> true;
     }
 
     /** True if there is no space for more log, or was none for a merge. Then collection precedes all other merges. */
@@ -175,8 +225,7 @@ final class Collector {
 
     /** Updates {@link #debt}. */
     synchronized void look(Levels tables) {
-        List<Collectable> segments = worthMoving();
-        debt = picker.debt(use(tables, segments));
+        debt = picker.debt(use(tables, readable()));
     }
 
     /** How far collection is behind, from 0 (not at all) to 1. Segments that cannot be collected do not count. */
@@ -184,11 +233,16 @@ final class Collector {
         return debt;
     }
 
+    private List<Collectable> readable() {
+        return collectable().stream()
+                .filter(segment -> !unreadable.contains(segment.id()))
+                .toList();
+    }
+
     private List<Collectable> worthMoving() {
         long newest = newestRevision();
         long oldest = readers.oldest();
-        return collectable().stream()
-                .filter(segment -> !unreadable.contains(segment.id()))
+        return readable().stream()
                 .filter(segment -> {
                     Written then = written.get(segment.id());
                     return then == null || then.isOutdated(newest, oldest);
@@ -269,7 +323,7 @@ final class Collector {
 
     /** Must be called when a merge starts. The result is needed for {@link #merged}. */
     synchronized Begin begin() {
-        return new Begin(shortages, readers.oldest());
+        return new Begin(shortages, readers.oldest(), resting);
     }
 
     /**
@@ -291,7 +345,11 @@ final class Collector {
         manifest.get().values().forEach(info -> there.add(info.id()));
         written.keySet().retainAll(there);
         long newest = newestRevision();
-        result.values().forEach(info -> written.put(info.id(), new Written(newest, begin.oldest)));
+        // Segments in that map count as live only with their compressed size. After an interrupted pass at rest, the
+        // files would then seem too large, and an ordinary pass would go on although clients have returned.
+        if (!begin.resting) {
+            result.values().forEach(info -> written.put(info.id(), new Written(newest, begin.oldest)));
+        }
         result.unreadable().forEach((id, cause) -> {
             if (unreadable.add(id)) {
                 logger.error(

@@ -75,7 +75,8 @@ final class CompactionRunner {
     private void merge(Compaction due, Levels tables, Set<Long> damaged, BooleanSupplier cancelled) throws IOException {
         long begin = ticker.nanos();
         Collector.Begin then = collector.begin();
-        MergeResult result = merger.write(merges.build(due, tables, damaged, new Steps(due, cancelled)));
+        BooleanSupplier moving = collector.moving(then);
+        MergeResult result = merger.write(merges.build(due, tables, damaged, new Steps(due, cancelled)), moving);
         editor.merged(due.inputs().map(TableInfo::id).collect(Collectors.toSet()), due.target(), result);
         if (due.isRewriting()) {
             collector.rewritten(due.upper().getFirst(), due.level(), tables, result);

@@ -1,5 +1,6 @@
 package dev.varve.storage.maintenance;
 
+import dev.varve.storage.compaction.ColdLog;
 import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.compaction.MergeResult;
@@ -36,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * <ul>
  * <li>Due merges come first. While nobody writes, level 0 is merged before it is due.
  * <li>When nothing else is due, tables are rewritten to free space, on all threads. If disk space is scarce, this comes
- * first, one table at a time.
+ * first, one table at a time. In a quiet store they are also rewritten to compress and order the cold log.
  * <li>A failed merge changes nothing. It is retried after a pause, which grows with each failure, or when
  * {@link #awaitMerged} is called.
  * <li>Tables in which a merge met damage are excluded ({@link DamagedTables}), and others are merged around them. No
@@ -137,6 +138,16 @@ public final class Compactor implements AutoCloseable {
     void flushed(MergeResult written, double overwriting) {
         collector.flushed(written, overwriting);
         collector.look(versions.current().tables());
+        wake();
+    }
+
+    /** See {@link Collector#surveyed}. */
+    void surveyed(ColdLog cold) {
+        collector.surveyed(cold);
+        wake();
+    }
+
+    private void wake() {
         lock.lock();
         try {
             changed.signalAll();

@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives back the space of large log segments when little is stored and nobody has written for ten seconds. The
- * unused memory of the memtables is then released, too, however much is stored.
+ * Frees the space of log segments that are large compared to the store, when nobody has written for ten seconds. The
+ * unused memory of the memtables is then released, too.
  *
  * <p>It first flushes the memtable, so that only tables can need the last segment. Then it lets the log continue in a
  * small segment, releases the large one if no table points into it, and replaces the spare segment. Used by one thread.
@@ -27,22 +27,33 @@ public final class IdleShrink {
 
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    /** An idle store needs segments as large as its data, up to this size. */
+    private static final long SMALL_BYTES = 4 << 20;
+
+    /** A larger store needs segments of its size divided by this. */
+    private static final int LARGE_DIVISOR = 64;
+
     private final Idleness idleness;
     private final Applier applier;
     private final VersionSet versions;
     private final Log log;
     private final SegmentShrinker segments;
     private final LongSupplier checkpointIndex;
-    private final Runnable release;
+    private final Release release;
 
     /** The tables with which nothing could be gained since the last write; null if that is not known. */
     private @Nullable Levels unshrinkable;
+
+    /** Removes the segments that nothing needs, and lets collection take the one that was just sealed. */
+    @FunctionalInterface
+    public interface Release {
+        void run() throws IOException;
+    }
 
     /**
      * Creates it.
      *
      * @param checkpointIndex the last log entry that the tables hold
-     * @param release removes segments that nothing needs
      */
     public IdleShrink(
             Idleness idleness,
@@ -50,7 +61,7 @@ public final class IdleShrink {
             VersionSet versions,
             Log log,
             LongSupplier checkpointIndex,
-            Runnable release) {
+            Release release) {
         this.idleness = idleness;
         this.applier = applier;
         this.versions = versions;
@@ -67,7 +78,8 @@ public final class IdleShrink {
             return;
         }
         applier.discardUnusedMemory();
-        if (!segments.isOversized(0) || log.failure() != null || log.space().diskFull()) {
+        boolean large = segments.isLastOversized(0) || segments.isSpareOversized(SMALL_BYTES);
+        if (!large || log.failure() != null || log.space().diskFull()) {
             return;
         }
         Version version = versions.acquire();
@@ -76,11 +88,13 @@ public final class IdleShrink {
                 return;
             }
             long stored = storedBytes(version);
-            if (!segments.isOversized(stored)) {
+            long wanted = Math.max(Math.min(stored, SMALL_BYTES), stored / LARGE_DIVISOR);
+            if (!segments.isLastOversized(wanted)) {
+                shrinkSpare(Math.max(wanted, SMALL_BYTES));
                 unshrinkable = version.tables();
             } else if (applier.applied().index() > checkpointIndex.getAsLong()) {
                 applier.freezeUnlessOneWaits(); // A later call finds it flushed.
-            } else if (!shrink(stored)) {
+            } else if (!shrink(wanted)) {
                 unshrinkable = version.tables();
             }
         } finally {
@@ -88,17 +102,28 @@ public final class IdleShrink {
         }
     }
 
-    private boolean shrink(long stored) {
+    private boolean shrink(long wanted) {
         try {
-            if (!segments.shrinkLast(stored)) {
+            if (!segments.shrinkLast(wanted)) {
                 return false;
             }
             release.run();
-            segments.shrinkSpare(stored); // Its size came from the large segment, which is gone now.
+            segments.shrinkSpare(wanted); // It was made for a store that is being written.
             return true;
         } catch (IOException e) {
             logger.warn("The log keeps its large segments until the next write: {}", e.getMessage());
             return false;
+        }
+    }
+
+    /** Replaces a large spare segment, such as the one that is made when the store is opened. */
+    private void shrinkSpare(long wanted) {
+        try {
+            if (segments.isSpareOversized(wanted)) {
+                segments.shrinkSpare(wanted);
+            }
+        } catch (IOException e) {
+            logger.warn("The log keeps its large spare segment until the next write: {}", e.getMessage());
         }
     }
 

@@ -205,11 +205,21 @@ public final class VersionEditor {
      * the log continues in the next one.
      */
     public void release() throws IOException {
+        release(false);
+    }
+
+    /** Like {@link #release()}, but also moves the checkpoint past a segment that stays. It can then be collected. */
+    public void releaseSealed() throws IOException {
+        release(true);
+    }
+
+    private void release(boolean passesSeal) throws IOException {
         lock.lock();
         try {
-            ReplayStart checkpoint = behindSeal(lastCheckpoint());
+            ReplayStart last = lastCheckpoint();
+            ReplayStart checkpoint = behindSeal(last);
             List<Segment> obsolete = obsoleteSegments(checkpoint, List.of(), Set.of());
-            if (!obsolete.isEmpty()) {
+            if (!obsolete.isEmpty() || (passesSeal && checkpoint.segmentId() != last.segmentId())) {
                 List<ManifestEdit> edits = new ArrayList<>();
                 edits.add(new ManifestEdit.Checkpointed(checkpoint));
                 if (keepsLog) {

@@ -47,7 +47,7 @@ class ValueMoverTest {
                 DiskFileSystem.instance(), directory, new StoreId(1, 2), () -> 1, 1 << 20, Codec.LZ4, segments);
         AtomicInteger passed = new AtomicInteger();
         ValueMover mover = new ValueMover(
-                segments, values.newRun(), Set.of(), 0, (key, length, entry) -> passed.incrementAndGet());
+                segments, values.newRun(), Set.of(), () -> true, 0, (key, length, entry) -> passed.incrementAndGet());
         byte[] first = {0};
         mover.add(IndexKey.of(Frames.USER, first), 2, inline(first, new byte[] {1}));
         assertThat(passed).as("its value is to be moved").hasValue(0);
@@ -69,12 +69,13 @@ class ValueMoverTest {
         FileSystem files = InterceptedFiles.wrap(DiskFileSystem.instance(), (method, bytes) -> calls.add(method));
         ValueSegments values =
                 new ValueSegments(files, directory, new StoreId(1, 2), () -> 1, 1 << 20, Codec.LZ4, segments);
-        ValueMover writer = new ValueMover(segments, values.newRun(), Set.of(), 0, (key, length, entry) -> {});
+        ValueMover writer =
+                new ValueMover(segments, values.newRun(), Set.of(), () -> true, 0, (key, length, entry) -> {});
         byte[] key = {0};
         writer.add(IndexKey.of(Frames.USER, key), 2, inline(key, new byte[] {1}));
         long written = writer.finish().getFirst().id();
         assertThat(calls).doesNotContain("expectPiecewiseReads");
-        new ValueMover(segments, values.newRun(), Set.of(written), 0, (other, length, entry) -> {});
+        new ValueMover(segments, values.newRun(), Set.of(written), () -> true, 0, (other, length, entry) -> {});
         assertThat(calls).contains("expectPiecewiseReads");
         segments.close();
     }

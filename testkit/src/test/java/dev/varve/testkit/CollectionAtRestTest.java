@@ -1,0 +1,370 @@
+package dev.varve.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.storage.Changes;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Health;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A quiet store compresses its cold log and puts it in key order, once, and only where that is worth it. */
+@Timeout(120)
+class CollectionAtRestTest {
+
+    private static final StoreOptions OPTIONS = StoreOptions.defaults()
+            .withSegmentBytes(2 << 20)
+            .withMemtableBytes(1 << 20)
+            .withCacheBytes(1 << 20)
+            .withCheckpoint(8 << 20, 100_000);
+    private static final int KEYS = 3_000;
+    private static final int VALUE_BYTES = 8 << 10;
+    private static final long DATA_BYTES = (long) KEYS * VALUE_BYTES;
+
+    /** The flusher reads the clock much less often for one check of an idle store. */
+    private static final int CLOCK_READS = 40;
+
+    private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
+    private final SimulatedFileSystem files = machine.files();
+    private final AtomicLong clockReads = new AtomicLong();
+
+    /** The number of random bytes in a value. The others are equal. */
+    private int noiseBytes = VALUE_BYTES / 16;
+
+    /** The order in which keys are written. */
+    enum Order {
+        SORTED,
+        SCATTERED
+    }
+
+    private Store open(SimulatedFileSystem on, StoreOptions options) {
+        Environment environment = new Environment(on, this::nanos, machine.clock(), new Random(1));
+        return Store.open(CheckedStore.DIRECTORY, options, environment);
+    }
+
+    private long nanos() {
+        if (Thread.currentThread().getName().equals("varve-flusher")) {
+            clockReads.incrementAndGet();
+        }
+        return machine.clock().nanos();
+    }
+
+    private static byte[] key(int i) {
+        return ByteBuffer.allocate(4).putInt(i).array();
+    }
+
+    private byte[] value(int key) {
+        byte[] noise = new byte[noiseBytes];
+        Seeds.random(key).nextBytes(noise);
+        return Arrays.copyOf(noise, VALUE_BYTES);
+    }
+
+    private void put(Store store, int from, int count, Order order) {
+        List<Integer> keys =
+                new ArrayList<>(IntStream.range(from, from + count).boxed().toList());
+        if (order == Order.SCATTERED) {
+            Collections.shuffle(keys, new Random(1));
+        }
+        for (int key : keys) {
+            store.put(key(key), value(key), Durability.ACCEPTED);
+        }
+        store.compact();
+    }
+
+    private Store filled(StoreOptions options) {
+        Store store = open(files, options);
+        put(store, 0, KEYS, Order.SCATTERED);
+        return store;
+    }
+
+    private void assertHolds(Store store, int keys) {
+        for (int i = 0; i < keys; i++) {
+            assertThat(Arrays.equals(store.get(key(i)), value(i)))
+                    .as("key %d", i)
+                    .isTrue();
+        }
+    }
+
+    /** Lets time pass without clients, and waits for the work that the store then starts. */
+    private void pass(Store store, Duration time) {
+        awaitChecks(store);
+        machine.clock().advance(time);
+        awaitChecks(store);
+        store.compact();
+    }
+
+    private void rest(Store store) {
+        pass(store, Duration.ofSeconds(11));
+    }
+
+    /** Waits until the flusher has checked the store several times. An empty flush wakes it for that. */
+    private void awaitChecks(Store store) {
+        long end = clockReads.get() + CLOCK_READS;
+        while (clockReads.get() < end && !Thread.currentThread().isInterrupted()) {
+            try {
+                store.state().flush(); // Store.flush would take the lock that a seal needs.
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            LockSupport.parkNanos(200_000);
+        }
+    }
+
+    private static void read(Store store, int times) {
+        for (int i = 0; i < times; i++) {
+            assertThat(store.get(key(-1))).isNull();
+        }
+    }
+
+    private List<Path> tablesAndValues() {
+        return files.disk().paths().stream()
+                .filter(path -> isTableOrValues(path.toString()))
+                .toList();
+    }
+
+    private static boolean isTableOrValues(String name) {
+        return name.endsWith(".table") || name.endsWith(".values");
+    }
+
+    private List<Long> sizes() {
+        return files.disk().paths().stream().map(files.disk()::sizeBytes).toList();
+    }
+
+    private long diskBytes() {
+        return sizes().stream().mapToLong(Long::longValue).sum();
+    }
+
+    @Test
+    void coldLogIsCompressedOnceAndAFewNewKeysChangeNoFile() {
+        List<Path> rested;
+        try (Store store = filled(OPTIONS)) {
+            pass(store, Duration.ofSeconds(9));
+            assertThat(store.stats().movedBytes()).isZero();
+            rest(store);
+            assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
+            assertThat(store.stats().movedBytes()).isLessThan(DATA_BYTES * 101 / 100);
+            assertHolds(store, KEYS);
+            rested = tablesAndValues();
+        }
+        try (Store store = open(files, OPTIONS)) {
+            put(store, KEYS, KEYS / 100, Order.SORTED);
+            rest(store);
+            assertThat(store.stats().compactions()).isZero();
+            assertThat(tablesAndValues()).containsAll(rested);
+            assertHolds(store, KEYS + KEYS / 100);
+        }
+    }
+
+    @Test
+    void readersDelayItAndEndItWithoutLosingItsWork() {
+        try (Store store = filled(OPTIONS)) {
+            for (int i = 0; i < 3; i++) {
+                read(store, 2_000);
+                pass(store, Duration.ofSeconds(6));
+            }
+            assertThat(store.stats().movedBytes()).isZero();
+            AtomicBoolean returned = new AtomicBoolean();
+            files.watch(call -> {
+                if (call.path().toString().endsWith(".values") && !returned.getAndSet(true)) {
+                    read(store, 2_000);
+                }
+            });
+            rest(store);
+            assertThat(store.stats().movedBytes()).isPositive().isLessThan(DATA_BYTES / 2);
+            assertThat(store.stats().victims()).isZero();
+            rest(store);
+            assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
+            assertThat(store.stats().movedBytes()).isLessThan(DATA_BYTES * 101 / 100);
+            assertHolds(store, KEYS);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void holdsAndRecentBackupsKeepTheFiles() throws IOException {
+        try (Store store = filled(OPTIONS)) {
+            try (HeldFiles _ = store.state().hold("transfer", false)) {
+                pass(store, Duration.ofHours(1));
+                store.state().hold("backup", true).close();
+            }
+            pass(store, Duration.ofMinutes(9));
+            assertThat(store.stats().movedBytes()).isZero();
+            pass(store, Duration.ofMinutes(2));
+            assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void logThatIsKeptForChangesStays() {
+        try (Store store = filled(OPTIONS.withLogRetentionBytes(64 << 20))) {
+            rest(store);
+            assertThat(store.stats().movedBytes()).isZero();
+            try (Changes changes = store.changes(0)) {
+                assertThat(changes.next()).isTrue();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    @Tag("proof")
+    void valuesThatCannotBeCompressedAreMovedOnlyIfTheyAreOutOfOrder(Order order) {
+        noiseBytes = VALUE_BYTES;
+        try (Store store = open(files, OPTIONS)) {
+            put(store, 0, 3 * KEYS, order);
+            rest(store);
+            if (order == Order.SORTED) {
+                assertThat(store.stats().movedBytes()).isZero();
+            } else {
+                assertThat(store.stats().movedBytes()).isBetween(2 * DATA_BYTES, 3 * DATA_BYTES * 101 / 100);
+            }
+        }
+        try (Store store = open(files, OPTIONS)) {
+            rest(store);
+            assertThat(store.stats().compactions()).isZero();
+            assertHolds(store, 3 * KEYS);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void deadValuesGoAlthoughTheFilesAreBelowTheirBound() {
+        noiseBytes = VALUE_BYTES;
+        try (Store store = open(files, OPTIONS)) {
+            put(store, 0, 3 * KEYS, Order.SORTED);
+            for (int key = 0; key < 3 * KEYS; key += 4) {
+                store.delete(key(key), Durability.ACCEPTED);
+            }
+            store.compact();
+            assertThat(store.stats().movedBytes()).isZero();
+            rest(store);
+            assertThat(store.stats().fileBytes()).isLessThan(3 * DATA_BYTES * 82 / 100);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void theLastAndTheSpareSegmentShrinkTooAlsoAfterARestart() {
+        noiseBytes = VALUE_BYTES / 2;
+        StoreOptions large = OPTIONS.withSegmentBytes(32 << 20);
+        try (Store store = open(files, large)) {
+            put(store, 0, 4 * KEYS, Order.SCATTERED);
+            for (int i = 0; i < 2; i++) { // Readers delay the rewrite, but not the seal.
+                read(store, 2_000);
+                pass(store, Duration.ofSeconds(6));
+            }
+            rest(store);
+            assertThat(diskBytes()).as("%s", sizes()).isLessThan(4 * DATA_BYTES * 57 / 100 + (9 << 20));
+        }
+        try (Store store = open(files, large)) {
+            rest(store);
+            assertThat(diskBytes()).isLessThan(store.stats().fileBytes() + (9 << 20));
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void itWaitsWhileTheDiskHasLittleSpace() {
+        files.setCapacityBytes(250 << 20);
+        try (Store store = filled(OPTIONS)) {
+            rest(store);
+            assertThat(store.stats().movedBytes()).isZero();
+            files.setCapacityBytes(400 << 20);
+            while (store.stats().movedBytes() == 0) {
+                rest(store);
+            }
+            assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void nothingIsLostWhereverTheProcessIsKilledOrThePowerIsCut() {
+        List<SimulatedDisk> images = new ArrayList<>();
+        try (Store store = filled(OPTIONS)) {
+            files.watch(call -> {
+                if (CallKind.CHANGES.contains(call.kind())) {
+                    images.add(files.disk().copy());
+                }
+            });
+            rest(store);
+            assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
+            files.watch(call -> {});
+        }
+        assertThat(images).hasSizeGreaterThan(15);
+        RandomGenerator random = Seeds.random(1);
+        CrashMode[] modes = CrashMode.values();
+        for (int i = 0; i < images.size(); i += Seeds.stride()) {
+            SimulatedDisk cut = images.get(i).afterPowerCut(random, modes[i % modes.length]);
+            for (SimulatedDisk disk : List.of(images.get(i).copy(), cut)) {
+                try (Store store = open(new SimulatedFileSystem(disk), OPTIONS)) {
+                    assertHolds(store, KEYS);
+                }
+            }
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void nothingIsLostWhicheverCallFailsOrFindsTheDiskFull() {
+        filled(OPTIONS).close();
+        AtomicBoolean failed = new AtomicBoolean(true);
+        for (int call = 1; failed.getAndSet(false); call += Seeds.stride()) {
+            SimulatedFileSystem attempt = new SimulatedFileSystem(files.disk().copy());
+            boolean full = call % 2 == 0;
+            try (Store store = open(attempt, OPTIONS)) {
+                attempt.faults()
+                        .failOnce(
+                                FaultPlan.kinds(CallKind.CHANGES)
+                                        .and(one -> one.thread().contains("compactor")),
+                                call,
+                                () -> {
+                                    failed.set(true);
+                                    return full ? FaultPlan.diskFull() : FaultPlan.inputOutputError();
+                                });
+                restDespiteFailure(store);
+                attempt.faults().heal();
+                assertHolds(store, KEYS);
+                if (store.health().state() == Health.State.OK) {
+                    store.put(key(0), value(0));
+                }
+            }
+            try (Store store = open(attempt, OPTIONS)) {
+                assertHolds(store, KEYS);
+            }
+            assertThat(failed.get() || call > 10).as("call %d was made", call).isTrue();
+        }
+    }
+
+    private void restDespiteFailure(Store store) {
+        try {
+            rest(store);
+        } catch (StoreException e) {
+            assertThat(e).hasMessageMatching("(?s).*(No space left|Input/output error).*");
+        }
+    }
+}
