@@ -37,6 +37,11 @@ enum Contender {
         return virtualThreads;
     }
 
+    /** Returns the seconds without clients after which the engine has started all its background work. */
+    int restDelaySeconds() {
+        return this == VARVE ? 12 : 0;
+    }
+
     /** Opens the engine. The directory must exist. */
     Engine open(Engine.Setup setup) throws IOException {
         return switch (this) {

@@ -44,8 +44,9 @@ import picocli.CommandLine.Option;
                     + " for values from 64 bytes on, compressed and collected. LMDB has MDB_NOTLS, MDB_NORDAHEAD, and"
                     + " MDB_NOSYNC for buffered writes. MVStore compresses, and commits buffered writes every second or"
                     + " 16 MiB.",
-            "Overwrites write three times the data. The part with 512 MiB runs in a control group that includes the"
-                    + " page cache. Bytes are counted until the store is at rest, 30 s at most.",
+            "Overwrites of 1 KiB write three times the data. The part with 512 MiB runs in a control group that"
+                    + " includes the page cache. Bytes are counted until the disk is idle, 30 s at most. With values of"
+                    + " 300 B and 4 KiB the benchmark also waits until Varve has rewritten its cold log.",
             "Ratios are taken within a round, and the median of the rounds is reported. The order of engines changes."
                     + " An engine that fails is named, and the run fails at the end."
         })
@@ -86,7 +87,8 @@ public final class EngineBench implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "2000000",
             description =
-                    "Keys in each store; twice as many in the tests with limited memory. Default: ${DEFAULT-VALUE}.")
+                    "Keys in each store: half as many of 300 B, a tenth of 4 KiB, twice as many with limited memory."
+                            + " Default: ${DEFAULT-VALUE}.")
     private int keys;
 
     @Option(
@@ -200,6 +202,7 @@ public final class EngineBench implements Callable<Integer> {
         }
         Results results = new Results();
         long steps = (long) rounds * stages.size() * contenders.size();
+        long started = 0;
         try (Progress progress = Progress.start(console, "measuring", steps, " stages", 1)) {
             for (int number = 0; number < rounds; number++) {
                 Results.Round round = new Results.Round(Machine.busyShare());
@@ -211,7 +214,11 @@ public final class EngineBench implements Callable<Integer> {
                     List<Contender> order = new ArrayList<>(contenders);
                     Collections.rotate(order, number + at);
                     for (Contender contender : order) {
-                        progress.message("round " + (number + 1) + ", " + stage + ", " + contender.title());
+                        String step = "round " + (number + 1) + ", " + stage + ", " + contender.title();
+                        progress.message(step);
+                        if (!console.terminal()) {
+                            progress.say("stage " + ++started + " of " + steps + ": " + step);
+                        }
                         measure(launcher, stage, contender, Workload.of(stage, workloads), round, progress);
                         progress.step(1);
                     }

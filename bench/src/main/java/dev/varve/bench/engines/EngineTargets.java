@@ -9,12 +9,27 @@ import java.util.List;
 final class EngineTargets {
 
     private static final String BEST = "the best";
+    private static final String AT_REST = "disk bytes at rest";
 
     static final List<Target> ALL = List.of(
             faster(Workload.FILL_100, 1.2, Contender.ROCKSDB),
             faster(Workload.FILL_1K, 1.2, Contender.ROCKSDB),
             faster(Workload.OVERWRITE_1K, 0.9, Contender.ROCKSDB_BLOB),
             faster(Workload.OVERWRITE_1K, 1.5, Contender.ROCKSDB),
+            faster(Workload.FILL_300, 1.3, Contender.ROCKSDB),
+            less(Workload.FILL_300, AT_REST, EngineFigures.SPACE_AMPLIFICATION, 1.1),
+            faster(Workload.READ_300, 1.7, Contender.ROCKSDB),
+            faster(Workload.OVERWRITE_300, 1.3, Contender.ROCKSDB),
+            less(Workload.OVERWRITE_300, "p99", Series.P99_MICROS, 2),
+            less(Workload.OVERWRITE_300, AT_REST, EngineFigures.SPACE_AMPLIFICATION, 1.1),
+            faster(Workload.SCAN_300, 1.5, Contender.ROCKSDB),
+            faster(Workload.FILL_4K, 1.3, Contender.ROCKSDB),
+            less(Workload.FILL_4K, AT_REST, EngineFigures.SPACE_AMPLIFICATION, 1.1),
+            faster(Workload.READ_4K, 2.4, Contender.ROCKSDB),
+            faster(Workload.OVERWRITE_4K, 1.3, Contender.ROCKSDB),
+            less(Workload.OVERWRITE_4K, "p99", Series.P99_MICROS, 2),
+            less(Workload.OVERWRITE_4K, AT_REST, EngineFigures.SPACE_AMPLIFICATION, 1.1),
+            faster(Workload.SCAN_4K, 1.5, Contender.ROCKSDB),
             faster(Workload.BATCH_100, 1.2, Contender.ROCKSDB),
             faster(Workload.DURABLE_1, 1.0, Contender.ROCKSDB),
             faster(Workload.DURABLE_8, 1.5, Contender.ROCKSDB),

@@ -4,6 +4,9 @@ package dev.varve.bench.engines;
 enum Stage {
     SMALL(100, 1, 1),
     LARGE(1024, 1, 1),
+    /** Its values are just too large for Varve's index. */
+    MEDIUM(300, 1, 2),
+    PAGES(4096, 1, 10),
     BATCHES(100, 1, 1),
     /** Has more keys than can be written in the time. */
     DURABLE(100, 8, 1),
@@ -26,6 +29,11 @@ enum Stage {
 
     int valueBytes() {
         return valueBytes;
+    }
+
+    /** Returns whether writes are followed by a wait for the work that an engine starts only when it is quiet. */
+    boolean rests() {
+        return this == MEDIUM || this == PAGES;
     }
 
     /** Returns the number of keys. */

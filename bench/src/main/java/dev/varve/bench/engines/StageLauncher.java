@@ -63,7 +63,8 @@ final class StageLauncher {
             return switch (stage) {
                 case REOPEN -> reopen(contender, workloads);
                 case LIMITED -> limited(contender, workloads);
-                case SMALL, LARGE, BATCHES, DURABLE -> finish(command(stage, contender, workloads), stage, contender);
+                case SMALL, LARGE, MEDIUM, PAGES, BATCHES, DURABLE ->
+                    finish(command(stage, contender, workloads), stage, contender);
             };
         } finally {
             processes.remove(DATA);

@@ -65,15 +65,17 @@ final class StageRun {
     /** Runs one workload and returns its figures. */
     Map<String, Double> run(Workload workload) throws IOException {
         int threads = workload.threads();
+        int delay = workload.stage().rests() ? contender.restDelaySeconds() : 0;
         return switch (workload.action()) {
-            case FILL -> written(() -> fill(threads, 1));
-            case SORTED_FILL -> written(() -> fill(threads, SORTED_BATCH_KEYS));
-            case BATCH_FILL -> written(() -> fill(threads, BATCH_KEYS));
+            case FILL -> written(delay, () -> fill(threads, 1));
+            case SORTED_FILL -> written(delay, () -> fill(threads, SORTED_BATCH_KEYS));
+            case BATCH_FILL -> written(delay, () -> fill(threads, BATCH_KEYS));
             case READ -> read(threads, this::readOne);
             case MISSING -> read(threads, this::readMissing);
             case SCAN -> read(threads, this::scanOne);
-            case OVERWRITE -> written(() -> overwrite(threads));
-            case OVERWRITE_SOME -> written(() -> load(threads, seconds, this::overwriteOne));
+            case OVERWRITE -> written(delay, () -> overwrite(threads, OVERWRITE_FACTOR));
+            case OVERWRITE_ONCE -> written(delay, () -> overwrite(threads, 1));
+            case OVERWRITE_SOME -> written(delay, () -> load(threads, seconds, this::overwriteOne));
             case MIXED -> mixed();
             case DURABLE -> durable(threads);
             case REOPEN -> throw new IllegalArgumentException("this workload needs two processes");
@@ -113,8 +115,8 @@ final class StageRun {
         return count;
     }
 
-    private Load overwrite(int threads) throws IOException {
-        AtomicLong left = new AtomicLong(OVERWRITE_FACTOR * keys.size());
+    private Load overwrite(int threads, int factor) throws IOException {
+        AtomicLong left = new AtomicLong(factor * keys.size());
         return load(threads, writeSecondsMax, worker -> left.getAndDecrement() > 0 ? overwriteOne(worker) : 0);
     }
 
@@ -134,14 +136,18 @@ final class StageRun {
         Load run() throws IOException;
     }
 
-    /** Measures writes, including the bytes written to the device until the store is idle. */
-    private Map<String, Double> written(Writing writing) throws IOException {
+    /**
+     * Measures writes, including the bytes written to the device until the store is idle.
+     *
+     * @param delaySeconds the store does not count as idle before this time has passed
+     */
+    private Map<String, Double> written(int delaySeconds, Writing writing) throws IOException {
         OptionalLong before = device.bytesWritten();
         Load load = writing.run();
         long end = System.nanoTime();
         Map<String, Double> figures = load.figures();
         engine.sync();
-        awaitRest();
+        awaitRest(delaySeconds);
         figures.put(EngineFigures.REST_SECONDS, (System.nanoTime() - end) / 1e9);
         double recordBytes = Records.KEY_BYTES_MEAN + records.valueBytes(0, 0);
         OptionalLong after = device.bytesWritten();
@@ -156,9 +162,9 @@ final class StageRun {
     }
 
     /** Waits until the store no longer merges, collects or writes back data. */
-    private void awaitRest() throws IOException {
+    private void awaitRest(int delaySeconds) throws IOException {
         int quiet = 0;
-        for (int second = 0; second < REST_SECONDS_MAX && quiet < QUIET_SECONDS; second++) {
+        for (int second = 0; second < REST_SECONDS_MAX && (second < delaySeconds || quiet < QUIET_SECONDS); second++) {
             long before = device.bytesWritten().orElse(0);
             LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
             quiet = device.bytesWritten().orElse(0) - before < QUIET_BYTES ? quiet + 1 : 0;

@@ -15,6 +15,14 @@ enum Workload {
     SCAN_1K(Stage.LARGE, Action.SCAN, "scan of 100 x 1 KiB, in memory"),
     OVERWRITE_1K(Stage.LARGE, Action.OVERWRITE, "random overwrite, 1 KiB, 3x the data"),
     MIXED_1K(Stage.LARGE, Action.MIXED, "read beside a writer that overwrites, 1 KiB"),
+    FILL_300(Stage.MEDIUM, Action.FILL, "random fill, 300 B"),
+    READ_300(Stage.MEDIUM, Action.READ, "read, 300 B, at rest"),
+    OVERWRITE_300(Stage.MEDIUM, Action.OVERWRITE_ONCE, "random overwrite, 300 B"),
+    SCAN_300(Stage.MEDIUM, Action.SCAN, "scan of 100 x 300 B, at rest"),
+    FILL_4K(Stage.PAGES, Action.FILL, "random fill, 4 KiB"),
+    READ_4K(Stage.PAGES, Action.READ, "read, 4 KiB, at rest"),
+    OVERWRITE_4K(Stage.PAGES, Action.OVERWRITE_ONCE, "random overwrite, 4 KiB"),
+    SCAN_4K(Stage.PAGES, Action.SCAN, "scan of 100 x 4 KiB, at rest"),
     BATCH_100(Stage.BATCHES, Action.BATCH_FILL, "keys in batches of 100, 100 B"),
     DURABLE_1(Stage.DURABLE, Action.DURABLE, "durable put, 1 writer"),
     DURABLE_8(Stage.DURABLE, Action.DURABLE, "durable put, 8 writers"),
@@ -39,6 +47,8 @@ enum Workload {
         SCAN,
         /** Makes three times as many puts as there are keys. */
         OVERWRITE,
+        /** Makes as many puts as there are keys. */
+        OVERWRITE_ONCE,
         /** Puts until the time is over. */
         OVERWRITE_SOME,
         /** Overwrites in one thread and reads in another. */
