@@ -4,6 +4,7 @@ import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
+import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.client.VarveClient;
@@ -73,6 +74,7 @@ public final class DeletionBench implements Callable<Integer> {
                 VarveClient client = VarveClient.connect("http://" + address)) {
             starter.start(SERVER, List.of(program, "server", "--data", DATA, "--http", address));
             starter.await(SERVER, () -> starter.answers("http://" + address + "/readyz"));
+            new Steps(console).say("storing " + keys + " keys; each result is printed when it is known");
             boolean reached = way == Way.expire
                     ? new Expiry(client, server, keys).measure(this::say)
                     : new PrefixDeletion(client, processes.directory().resolve(DATA), keys).measure(this::say);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Limits the memory of processes with a Linux control group (cgroups v1, memory controller) below that of this process.
  * The limit includes the page cache. Closing removes the group; its processes must have ended by then.
  */
-final class MemoryLimit implements AutoCloseable {
+public final class MemoryLimit implements AutoCloseable {
 
     private static final Path ROOT = Path.of("/sys/fs/cgroup/memory");
     private static final String CONTROLLER = ":memory:";
@@ -26,7 +26,7 @@ final class MemoryLimit implements AutoCloseable {
     }
 
     /** Returns why such a group cannot be created on this machine, or null if it can. */
-    static @Nullable String obstacle() {
+    public static @Nullable String obstacle() {
         try {
             of(1L << 30).close();
             return null;
@@ -36,7 +36,7 @@ final class MemoryLimit implements AutoCloseable {
     }
 
     /** Creates a group with the given limit. */
-    static MemoryLimit of(long bytes) throws IOException {
+    public static MemoryLimit of(long bytes) throws IOException {
         String own = own(Files.readAllLines(Path.of("/proc/self/cgroup")));
         Path group = ROOT.resolve(own.substring(1))
                 .resolve("varve-bench-" + ProcessHandle.current().pid());
@@ -57,7 +57,7 @@ final class MemoryLimit implements AutoCloseable {
     }
 
     /** Returns a command that runs the given command in the group. */
-    List<String> inside(List<String> command) {
+    public List<String> inside(List<String> command) {
         List<String> inside =
                 new ArrayList<>(List.of("sh", "-c", "echo $$ > \"$0/cgroup.procs\" && exec \"$@\"", group.toString()));
         // By default glibc creates many arenas per core, which wastes the limited memory.

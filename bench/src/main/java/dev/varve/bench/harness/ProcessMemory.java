@@ -1,5 +1,6 @@
 package dev.varve.bench.harness;
 
+import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,6 +25,18 @@ public final class ProcessMemory {
         } catch (IOException gone) {
             return 0;
         }
+    }
+
+    /** Returns the bytes of the objects that are in use in a JVM. It runs a full collection for that. */
+    public static long liveHeapBytes(Processes processes, Process process) {
+        Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
+        List<String> lines = processes.run(
+                "jcmd", List.of(jcmd.toString(), String.valueOf(process.pid()), "GC.class_histogram"), 60);
+        return lines.stream()
+                .filter(line -> line.startsWith("Total"))
+                .mapToLong(line -> Long.parseLong(line.strip().replaceAll("Total +[0-9]+ +([0-9]+).*", "$1")))
+                .findFirst()
+                .orElseThrow(() -> new Failure("jcmd says nothing of the heap."));
     }
 
     /** Parses /proc/PID/status, proc(5). */

@@ -16,6 +16,10 @@ record Contender(String name, Set<Operation> operations, Load load) {
     static final String ETCD_JSON = "etcd, JSON";
     static final String NETTY = "bare Netty";
 
+    boolean isEtcd() {
+        return name.equals(ETCD_GRPC) || name.equals(ETCD_JSON);
+    }
+
     /** Generates load on a server. */
     @FunctionalInterface
     interface Load {

@@ -6,10 +6,10 @@ import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Results;
+import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
-import dev.varve.cli.Progress;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -39,8 +39,9 @@ import picocli.CommandLine.Option;
                     + " load has 100,000 keys of 12 bytes, with random values of 256 bytes. Each client has one request"
                     + " at a time, so latencies are those of a fully loaded server.",
             "etcd is measured by gRPC (h2load, which repeats the same request) and by its JSON gateway (wrk, like"
-                    + " Varve); the faster one counts. The bare Netty server answers everything with 256 bytes. Servers"
-                    + " are warmed up until they get no faster, for two minutes at most.",
+                    + " Varve); the faster one counts. The bare Netty server answers everything with 256 bytes."
+                    + " For each kind of request, the JVMs are warmed up until they get no faster, for two minutes at"
+                    + " most, and etcd for a second.",
             "Ratios are taken within a round, and the median of the rounds is reported. A failed request or a wrong"
                     + " answer ends the run. If other programs use more than 20 %% of the processors, targets are not"
                     + " judged. Bytes to the device include those of other programs."
@@ -61,6 +62,7 @@ public final class PeerBench implements Callable<Integer> {
     private static final int DISK_SECONDS = 1;
 
     private final Console console;
+    private final Steps steps;
 
     @Option(
             names = "--seconds",
@@ -95,6 +97,7 @@ public final class PeerBench implements Callable<Integer> {
 
     PeerBench(Console console) {
         this.console = console;
+        this.steps = new Steps(console);
     }
 
     public static void main(String[] args) throws IOException {
@@ -135,20 +138,17 @@ public final class PeerBench implements Callable<Integer> {
 
     private Results measure(Processes processes, List<Workload> workloads) throws IOException {
         Results results = new Results();
-        try (Progress progress = Progress.start(console, "measuring", rounds, " rounds", 1)) {
-            for (int number = 0; number < rounds; number++) {
-                results.add(round(processes, workloads, number, progress));
-                progress.step(1);
-            }
+        for (int number = 0; number < rounds; number++) {
+            steps.say("round " + (number + 1) + " of " + rounds);
+            results.add(round(processes, workloads, number));
         }
         return results;
     }
 
-    private Results.Round round(Processes processes, List<Workload> workloads, int number, Progress progress)
-            throws IOException {
+    private Results.Round round(Processes processes, List<Workload> workloads, int number) throws IOException {
         Results.Round round = new Results.Round(Machine.busyShare());
         for (DiskYardstick yardstick : DiskYardstick.values()) {
-            progress.message("disk, " + yardstick.title());
+            steps.say("disk, " + yardstick.title());
             processes.settle();
             PeerReport.add(round, yardstick, yardstick.measure(processes.directory(), DISK_SECONDS));
         }
@@ -156,29 +156,26 @@ public final class PeerBench implements Callable<Integer> {
         Map<Integer, List<Workload>> alike = workloads.stream()
                 .collect(Collectors.groupingBy(Workload::valueBytes, LinkedHashMap::new, Collectors.toList()));
         for (List<Workload> some : alike.values()) {
+            steps.say("starting and filling the servers");
             try (Servers servers = new Servers(
                     processes, output.program(), nodes, some.getFirst().valueBytes())) {
                 // Another server is first in each round, so that no server always runs after the same one.
                 List<Contender> contenders = new ArrayList<>(servers.contenders());
                 Collections.rotate(contenders, number);
-                warmUp(contenders, some, progress);
-                measureAll(processes, contenders, some, round, progress);
+                warmUp(contenders, some);
+                measureAll(processes, contenders, some, round);
             }
         }
         return round;
     }
 
     private void measureAll(
-            Processes processes,
-            List<Contender> contenders,
-            List<Workload> workloads,
-            Results.Round round,
-            Progress progress)
+            Processes processes, List<Contender> contenders, List<Workload> workloads, Results.Round round)
             throws IOException {
         for (Workload workload : workloads) {
             for (Contender contender : contenders) {
                 if (contender.operations().contains(workload.operation())) {
-                    progress.message(contender.name() + ", " + workload.title());
+                    steps.say(contender.name() + ", " + workload.title());
                     round.add(workload.id(), contender.name(), measure(processes, contender, workload));
                 }
             }
@@ -201,10 +198,13 @@ public final class PeerBench implements Callable<Integer> {
         return figures;
     }
 
-    /** Runs one workload of each operation on every server until it gets no faster, so that its code is compiled. */
-    private void warmUp(List<Contender> contenders, List<Workload> workloads, Progress progress) {
+    /**
+     * Runs one workload of each operation on every server. A JVM runs it until it gets no faster, so that its code is
+     * compiled. etcd is compiled beforehand, and only has to fill its caches.
+     */
+    private void warmUp(List<Contender> contenders, List<Workload> workloads) {
         for (Contender contender : contenders) {
-            progress.message(contender.name() + ", warm-up");
+            steps.say(contender.name() + ", warm-up");
             workloads.stream()
                     .filter(workload -> contender.operations().contains(workload.operation()))
                     .collect(Collectors.toMap(Workload::operation, w -> w, (first, second) -> second))
@@ -214,6 +214,10 @@ public final class PeerBench implements Callable<Integer> {
     }
 
     private void warmUp(Contender contender, Workload workload) {
+        if (contender.isEtcd()) {
+            var _ = contender.load().run(workload, 1);
+            return;
+        }
         double fastest = 0;
         for (int i = 0, inVain = 0; i < WARM_UPS_MAX && inVain < nodes; i++) {
             double rate = contender.load().run(workload, WARM_UP_SECONDS).ratePerSecond();

@@ -1,34 +1,25 @@
 package dev.varve.bench.peers;
 
-import dev.varve.bench.harness.Bound;
+import dev.varve.bench.engines.MemoryLimit;
+import dev.varve.bench.harness.BarChart;
 import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
-import dev.varve.bench.harness.Series;
-import dev.varve.bench.harness.ServerStarter;
-import dev.varve.bench.harness.Target;
+import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.Socket;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.LinkedHashMap;
+import java.util.EnumMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.Function;
-import java.util.function.ToDoubleFunction;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -38,21 +29,44 @@ import picocli.CommandLine.Option;
         name = "bench/redis",
         mixinStandardHelpOptions = true,
         description = {
-            "Compares 'varve server --resp' with Valkey and Kvrocks, which are set to sync every write. Prints a table, and writes it with JSON.",
-            "Needs redis-benchmark (Debian: apt-get install redis-tools). A peer that is not on the PATH is left out, and so is BullMQ without npm. This installs both peers into DIR/bin:",
+            "Compares 'varve server --resp' with Valkey and Kvrocks, which are set to sync every write. Prints tables,"
+                    + " and writes them with JSON and a chart.",
+            "Needs redis-benchmark (Debian: apt-get install redis-tools). A peer that is not on the PATH is left out,"
+                    + " and so is BullMQ without npm. This installs both peers into DIR/bin:",
             "  micromamba create -p DIR -c conda-forge valkey-server kvrocks"
         },
         footer = {
             "",
-            "The load has 200,000 keys and values of 256 bytes, and 64 clients unless a row names another number. The servers take turns, and another one is first in"
-                    + " each round. Ratios are taken within a round, and the median of the rounds is reported. The"
-                    + " processor time is that of the server for each request."
+            "Values have 256 bytes, and there are 64 clients unless a row names another number. The servers take turns,"
+                    + " and another one is first in each round. Ratios are taken within a round, and the median of the"
+                    + " rounds is reported. The processor time is that of the server for each request.",
+            "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"
+                    + " measured again. 'tenfold' compares two Varve servers, one of them with ten times the keys.",
+            "'cold' has one round, with random values of 1 KiB. It runs Varve and then Kvrocks in a control group with"
+                    + " little memory, which needs root and cgroups v1. Varve gets --memory; Kvrocks gets 3/16 of the"
+                    + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data."
         })
 public final class RedisBench implements Callable<Integer> {
 
     private static final String BULLMQ = "bullmq@6.9.0";
 
+    /** The parts in the order in which they run. Their names are those of the command line. */
+    enum Part {
+        strings,
+        collections,
+        tenfold,
+        cold
+    }
+
     private final Console console;
+    private final Steps steps;
+
+    @Option(
+            names = "--parts",
+            paramLabel = "PART",
+            split = ",",
+            description = "Only these parts: ${COMPLETION-CANDIDATES}.")
+    private List<Part> parts = List.of();
 
     @Option(
             names = "--seconds",
@@ -79,14 +93,45 @@ public final class RedisBench implements Callable<Integer> {
             names = "--only",
             paramLabel = "REGEX",
             defaultValue = "",
-            description = "Only the rows whose titles contain this.")
+            description =
+                    "Only the rows whose titles contain this. The part 'cold' then runs only if --parts names it.")
     private Pattern only = Pattern.compile("");
+
+    @Option(
+            names = "--keys",
+            paramLabel = "N",
+            defaultValue = "200000",
+            description = "Number of keys; the sorted set has five times as many members. Default: ${DEFAULT-VALUE}.")
+    private int keys;
+
+    @Option(
+            names = "--idle",
+            paramLabel = "N",
+            defaultValue = "120",
+            description =
+                    "Idle seconds before memory is measured again; 0 to leave that out. Default: ${DEFAULT-VALUE}.")
+    private int idleSeconds;
+
+    @Option(
+            names = "--cold-keys",
+            paramLabel = "N",
+            defaultValue = "2000000",
+            description = "Number of keys in the part 'cold'. Default: ${DEFAULT-VALUE}.")
+    private int coldKeys;
+
+    @Option(
+            names = "--cold-memory",
+            paramLabel = "N",
+            defaultValue = "512",
+            description = "MiB of memory for each server in the part 'cold'. Default: ${DEFAULT-VALUE}.")
+    private int coldMebibytes;
 
     @Mixin
     private OutputDirectory output = new OutputDirectory();
 
     RedisBench(Console console) {
         this.console = console;
+        this.steps = new Steps(console);
     }
 
     public static void main(String[] args) throws IOException {
@@ -98,59 +143,95 @@ public final class RedisBench implements Callable<Integer> {
         Commands.bounds("--seconds", seconds, 1, 60);
         Commands.bounds("--rounds", rounds, 1, 50);
         Commands.bounds("--warm-up", warmUpSeconds, 0, 600);
+        Commands.bounds("--keys", keys, 100, 20_000_000);
+        Commands.bounds("--idle", idleSeconds, 0, 3_600);
+        Commands.bounds("--cold-keys", coldKeys, 4_000, 1_000_000_000);
+        Commands.bounds("--cold-memory", coldMebibytes, 256, 1 << 20);
         Processes processes = Processes.below(output.path("redis"));
         Map<String, String> facts = Machine.describe(processes.directory());
-        List<RedisServer> servers = new ArrayList<>(List.of(RedisServer.VARVE));
-        for (RedisServer peer : List.of(RedisServer.VALKEY, RedisServer.KVROCKS)) {
-            boolean installed = Programs.isInstalled(peer.program);
-            facts.put(
-                    peer.title,
-                    installed
-                            ? processes
-                                    .run("version", List.of(peer.program, "--version"), 10)
-                                    .getFirst()
-                            : "not installed; see --help");
-            if (installed) {
-                servers.add(peer);
-            }
+        List<RedisServer> servers = findServers(processes, facts);
+        facts.put("measured", rounds + " rounds of " + seconds + " s, " + Report.count(keys) + " keys");
+        boolean hasBullMq =
+                rows(Part.collections, RedisWorkload.COLLECTIONS).stream().anyMatch(RedisWorkload::isBullMq);
+        List<String> bullMq = hasBullMq ? installBullMq(processes) : List.of();
+        RedisRun run =
+                new RedisRun(processes, steps, output.program(), servers, rounds, seconds, warmUpSeconds, bullMq);
+        Map<Part, RedisSection> sections = new EnumMap<>(Part.class);
+        try {
+            measure(run, facts, sections);
+        } finally { // A part that fails does not cost the results of the others.
+            publish(facts, servers, sections);
         }
-        facts.put("measured", rounds + " rounds of " + seconds + " s");
-        List<RedisWorkload> workloads = Stream.concat(
-                        RedisWorkload.STRINGS.stream(), RedisWorkload.COLLECTIONS.stream())
-                .filter(workload -> only.matcher(workload.title()).find())
-                .filter(workload -> !workload.isBullMq() || Programs.isInstalled("npm"))
-                .toList();
-        Results results = measure(processes, servers, workloads);
-        Report report = new Report(facts, results, targets(workloads));
-        output.publish(console, "redis", markdown(report, results, servers, workloads), report.json(), Map.of());
         return ExitCode.OK;
     }
 
-    private Results measure(Processes processes, List<RedisServer> servers, List<RedisWorkload> workloads)
-            throws IOException {
-        List<String> bullMq =
-                workloads.stream().anyMatch(RedisWorkload::isBullMq) ? installBullMq(processes) : List.of();
-        Results results = new Results();
-        try (ServerStarter starter = new ServerStarter(processes)) {
-            Map<RedisServer, RedisLoad> loads = new LinkedHashMap<>();
-            for (RedisServer server : servers) {
-                int port = ServerStarter.freePort();
-                Files.createDirectories(processes.directory().resolve(server.program));
-                Process process = starter.start(server.program, server.command(output.program(), port));
-                starter.await(server.program, () -> isReady(port));
-                RedisLoad load = new RedisLoad(processes, process, port, bullMq);
-                prepare(server, load, workloads.stream().filter(server::runs).toList());
-                loads.put(server, load);
-            }
-            for (int number = 0; number < rounds; number++) {
-                results.add(round(loads, workloads, number));
+    /** Returns Varve and the installed peers, and adds their versions to the facts. */
+    private static List<RedisServer> findServers(Processes processes, Map<String, String> facts) {
+        List<RedisServer> servers = new ArrayList<>(List.of(RedisServer.VARVE));
+        for (RedisServer peer : List.of(RedisServer.VALKEY, RedisServer.KVROCKS)) {
+            if (Programs.isInstalled(peer.program)) {
+                servers.add(peer);
+                facts.put(
+                        peer.title,
+                        processes
+                                .run("version", List.of(peer.program, "--version"), 10)
+                                .getFirst());
+            } else {
+                facts.put(peer.title, "not installed; see --help");
             }
         }
-        return results;
+        return servers;
+    }
+
+    /** Returns those workloads of a part that the options select and that can run. */
+    private List<RedisWorkload> rows(Part part, List<RedisWorkload> workloads) {
+        return workloads.stream()
+                .filter(workload -> parts.isEmpty() || parts.contains(part))
+                .filter(workload -> only.matcher(workload.title()).find())
+                .filter(workload -> !workload.isBullMq() || Programs.isInstalled("npm"))
+                .toList();
+    }
+
+    private void measure(RedisRun run, Map<String, String> facts, Map<Part, RedisSection> sections) throws IOException {
+        RedisParts inMemory = new RedisParts(run, keys);
+        List<RedisWorkload> strings = rows(Part.strings, RedisWorkload.STRINGS);
+        CompletableFuture<RedisSection> idle =
+                strings.isEmpty() ? null : inMemory.strings(strings, Duration.ofSeconds(idleSeconds));
+        try {
+            List<RedisWorkload> collections = rows(Part.collections, RedisWorkload.COLLECTIONS);
+            if (!collections.isEmpty()) {
+                sections.put(Part.collections, inMemory.collections(collections));
+            }
+            List<RedisWorkload> tenfold = rows(
+                    Part.tenfold,
+                    List.of(RedisWorkload.named("SET, 64 clients"), RedisWorkload.named("GET, 64 clients")));
+            if (!tenfold.isEmpty()) {
+                sections.put(Part.tenfold, inMemory.tenfold(tenfold));
+            }
+            if (parts.contains(Part.cold) || (parts.isEmpty() && only.pattern().isEmpty())) {
+                measureCold(run, facts, sections);
+            }
+        } finally {
+            if (idle != null) {
+                steps.say("strings: waiting for the end of the idle time");
+                sections.put(Part.strings, idle.join());
+            }
+        }
+    }
+
+    private void measureCold(RedisRun run, Map<String, String> facts, Map<Part, RedisSection> sections)
+            throws IOException {
+        String obstacle = MemoryLimit.obstacle();
+        if (obstacle == null) {
+            sections.put(Part.cold, new ColdPart(run, coldKeys, coldMebibytes).measure());
+        } else {
+            steps.say("cold: left out, " + obstacle);
+            facts.put("the part 'cold' is left out", obstacle);
+        }
     }
 
     private List<String> installBullMq(Processes processes) {
-        console.say("installing " + BULLMQ);
+        steps.say("installing " + BULLMQ);
         var _ = processes.run(
                 "npm", List.of("npm", "install", "--ignore-scripts", "--prefix", ".", BULLMQ, "ioredis@6.2.0"), 600);
         return List.of(
@@ -160,97 +241,21 @@ public final class RedisBench implements Callable<Integer> {
                 output.program().resolveSibling("bench/bullmq.cjs").toString());
     }
 
-    /** Fills a server and warms it up. That also tells how many requests each workload needs. */
-    private void prepare(RedisServer server, RedisLoad load, List<RedisWorkload> workloads) {
-        console.say("filling and warming up " + server.title);
-        if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
-            load.fillStrings();
-        }
-        if (!Collections.disjoint(workloads, RedisWorkload.COLLECTIONS)) {
-            load.fillCollections();
-        }
-        long end = System.nanoTime() + (server == RedisServer.VARVE ? warmUpSeconds * 1_000_000_000L : 0);
-        do {
-            workloads.forEach(workload -> load.run(workload, 1));
-        } while (System.nanoTime() - end < 0);
-    }
-
-    /** Returns whether a server answers {@code EXISTS}, which it does once its store is open. */
-    private static boolean isReady(int port) {
-        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
-            socket.getOutputStream().write("EXISTS k\r\n".getBytes(StandardCharsets.US_ASCII));
-            return socket.getInputStream().read() == ':';
-        } catch (IOException e) {
-            return false;
-        }
-    }
-
-    private Results.Round round(Map<RedisServer, RedisLoad> loads, List<RedisWorkload> workloads, int number)
+    /** The JSON has one report for each part. */
+    private void publish(Map<String, String> facts, List<RedisServer> servers, Map<Part, RedisSection> sections)
             throws IOException {
-        Results.Round round = new Results.Round(Machine.busyShare());
-        List<Map.Entry<RedisServer, RedisLoad>> order = new ArrayList<>(loads.entrySet());
-        Collections.rotate(order, number);
-        for (RedisWorkload workload : workloads) {
-            console.say("round " + (number + 1) + " of " + rounds + ": " + workload.title());
-            for (Map.Entry<RedisServer, RedisLoad> each : order) {
-                if (each.getKey().runs(workload)) {
-                    round.add(
-                            workload.id(), each.getKey().title, each.getValue().run(workload, seconds));
-                }
-            }
-        }
-        return round;
-    }
-
-    // ---- The report ----
-
-    private static List<Target> targets(List<RedisWorkload> workloads) {
-        return workloads.stream()
-                .flatMap(workload -> Stream.of(
-                        target(workload, RedisServer.VALKEY, workload.timesValkey()),
-                        target(workload, RedisServer.KVROCKS, workload.timesKvrocks())))
-                .filter(target -> target.limit() > 0)
-                .toList();
-    }
-
-    private static Target target(RedisWorkload workload, RedisServer peer, double least) {
-        return new Target(
-                workload.title() + " / " + peer.title,
-                new Series(workload.id(), RedisServer.VARVE.title, Series.PER_SECOND),
-                List.of(new Series(workload.id(), peer.title, Series.PER_SECOND)),
-                Bound.AT_LEAST,
-                least);
-    }
-
-    /** Returns the tables, line by line. */
-    private static List<String> markdown(
-            Report report, Results results, List<RedisServer> servers, List<RedisWorkload> workloads) {
-        List<String> lines = new ArrayList<>(report.facts());
-        lines.add("");
-        lines.add(row("requests/s (p99 in ms; processor time in µs; memory in MiB)", servers, server -> server.title));
-        lines.add(row("---", servers, server -> "---"));
-        workloads.forEach(
-                workload -> lines.add(row(workload.title(), servers, server -> cell(results, workload, server))));
-        lines.add("");
-        lines.addAll(report.targets());
-        return lines;
-    }
-
-    private static String row(String title, List<RedisServer> servers, Function<RedisServer, String> cell) {
-        return servers.stream().map(cell).collect(Collectors.joining(" | ", "| " + title + " | ", " |"));
-    }
-
-    private static String cell(Results results, RedisWorkload workload, RedisServer server) {
-        if (!server.runs(workload)) {
-            return "does not run";
-        }
-        ToDoubleFunction<String> median = figure -> results.median(new Series(workload.id(), server.title, figure));
-        return String.format(
-                Locale.ROOT,
-                "%,.0f (%.1f; %.1f; %.0f)",
-                median.applyAsDouble(Series.PER_SECOND),
-                median.applyAsDouble(Series.P99_MICROS) / 1e3,
-                median.applyAsDouble(RedisLoad.CPU_MICROS),
-                median.applyAsDouble(RedisLoad.MEMORY_BYTES) / (1 << 20));
+        List<String> markdown = new ArrayList<>();
+        facts.forEach((name, value) -> markdown.add("- " + name + ": " + value));
+        List<String> json = new ArrayList<>(List.of("\"run\":" + new Report(facts, new Results(), List.of()).json()));
+        List<BarChart.Group> rates = new ArrayList<>();
+        sections.forEach((part, section) -> {
+            markdown.addAll(section.markdown());
+            json.add("\"" + part + "\":" + section.report().json());
+            rates.addAll(section.chart());
+        });
+        List<String> titles = servers.stream().map(server -> server.title).toList();
+        Map<String, String> charts =
+                rates.isEmpty() ? Map.of() : Map.of("redis.svg", BarChart.draw("Requests a second", titles, rates));
+        output.publish(console, "redis", markdown, "{" + String.join(",", json) + "}", charts);
     }
 }

@@ -24,16 +24,33 @@ enum RedisServer {
         return this != KVROCKS || !workload.isBullMq();
     }
 
-    /** Returns the command that starts the server in a directory, which is named as its program. */
-    List<String> command(Path varve, int port) {
-        String peer = "--bind 127.0.0.1 --port " + port + " --dir " + program;
-        String arguments = switch (this) {
-            case VARVE ->
-                "server --data " + program + " --http " + ServerStarter.freeAddress() + " --resp 127.0.0.1:" + port;
-            case VALKEY -> peer + " --appendonly yes --appendfsync always --save "; // The last word is empty.
-            case KVROCKS -> peer + " --rocksdb.write_options.sync yes";
+    /** Returns the command that starts the server with its default memory. */
+    List<String> command(Path varve, String directory, int port) {
+        String peer = program + " --bind 127.0.0.1 --port " + port + " --dir " + directory;
+        return switch (this) {
+            case VARVE -> varve(varve, directory, ServerStarter.freeAddress(), port);
+            case VALKEY -> words(peer + " --appendonly yes --appendfsync always --save "); // The last word is empty.
+            case KVROCKS -> words(peer + " --rocksdb.write_options.sync yes");
         };
-        return Stream.concat(Stream.of(this == VARVE ? varve.toString() : program), Stream.of(arguments.split(" ", -1)))
+    }
+
+    /** Returns the command that starts the server with options for little memory. Not for Valkey. */
+    List<String> limitedCommand(Path varve, String directory, int port, int mebibytes) {
+        String options = this == VARVE
+                ? "--memory " + mebibytes + "MiB"
+                : "--rocksdb.block_cache_size " + mebibytes * 3 / 16 + " --rocksdb.write_buffer_size " + mebibytes / 16
+                        + " --rocksdb.max_write_buffer_number 3";
+        return Stream.concat(command(varve, directory, port).stream(), words(options).stream())
                 .toList();
+    }
+
+    /** Returns the command that starts a build of Varve. */
+    static List<String> varve(Path launcher, String directory, String http, int port) {
+        return List.of(
+                launcher.toString(), "server", "--data", directory, "--http", http, "--resp", "127.0.0.1:" + port);
+    }
+
+    private static List<String> words(String line) {
+        return List.of(line.split(" ", -1));
     }
 }

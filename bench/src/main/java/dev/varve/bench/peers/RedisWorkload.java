@@ -7,7 +7,8 @@ import java.util.Locale;
  * What clients send in one row of {@code bench/redis}.
  *
  * @param pipeline how many commands each client sends at once
- * @param commands are sent one after the other, each as often. {@code #} stands for a random number below {@code keys},
+ * @param spread the random numbers of this workload are below this multiple of the number of keys
+ * @param commands are sent one after the other, each as often. {@code #} stands for a random number,
  *     and {@code VALUE} for 256 bytes. Without commands, BullMQ runs empty jobs
  * @param timesValkey the least ratio of Varve's rate to that of Valkey that is wanted
  * @param timesKvrocks the same for Kvrocks; 0 if there is no such target
@@ -16,13 +17,13 @@ record RedisWorkload(
         String title,
         int clients,
         int pipeline,
-        int keys,
+        int spread,
         List<String> commands,
         double timesValkey,
         double timesKvrocks) {
 
-    static final int KEYS = 200_000;
-    static final int MEMBERS = 1_000_000;
+    /** The large sorted set has so many members for each key. */
+    static final int MEMBERS_PER_KEY = 5;
 
     static final List<RedisWorkload> STRINGS = List.of(
             strings("SET, 1 client", 1, 1, "SET s:# VALUE", 1.0),
@@ -39,21 +40,29 @@ record RedisWorkload(
             strings("MGET of 10, 64 clients", 64, 1, "MGET" + " s:#".repeat(10), 1.0));
 
     static final List<RedisWorkload> COLLECTIONS = List.of(
-            collection("HSET", KEYS, "HSET hash f:# VALUE"),
-            collection("SADD", KEYS, "SADD set m:#"),
-            collection("LPUSH with RPOP", KEYS, "LPUSH list VALUE", "RPOP list"),
-            collection("XADD", KEYS, "XADD stream * f VALUE"),
-            collection("ZADD among a million members", MEMBERS, "ZADD board # m:#"),
-            collection("HGET", KEYS, "HGET user:# f3"),
-            collection("HGETALL of ten fields", KEYS, "HGETALL user:#"),
+            collection("HSET", 1, "HSET hash f:# VALUE"),
+            collection("SADD", 1, "SADD set m:#"),
+            collection("LPUSH with RPOP", 1, "LPUSH list VALUE", "RPOP list"),
+            collection("XADD", 1, "XADD stream * f VALUE"),
+            collection("ZADD among a million members", MEMBERS_PER_KEY, "ZADD board # m:#"),
+            collection("HGET", 1, "HGET user:# f3"),
+            collection("HGETALL of ten fields", 1, "HGETALL user:#"),
             collection("BullMQ, empty jobs", 0));
 
-    private static RedisWorkload strings(String title, int clients, int pipeline, String command, double timesValkey) {
-        return new RedisWorkload(title, clients, pipeline, KEYS, List.of(command), timesValkey, 0);
+    /** Returns the workload of strings with this title. */
+    static RedisWorkload named(String title) {
+        return STRINGS.stream()
+                .filter(workload -> workload.title.equals(title))
+                .findFirst()
+                .orElseThrow();
     }
 
-    private static RedisWorkload collection(String title, int keys, String... commands) {
-        return new RedisWorkload(title, 64, 1, keys, List.of(commands), 0.7, 1.5);
+    private static RedisWorkload strings(String title, int clients, int pipeline, String command, double timesValkey) {
+        return new RedisWorkload(title, clients, pipeline, 1, List.of(command), timesValkey, 0);
+    }
+
+    private static RedisWorkload collection(String title, int spread, String... commands) {
+        return new RedisWorkload(title, 64, 1, spread, List.of(commands), 0.7, 1.5);
     }
 
     String id() {

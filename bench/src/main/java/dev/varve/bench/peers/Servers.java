@@ -4,17 +4,14 @@ import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
 import dev.varve.cli.Failure;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -29,7 +26,6 @@ import java.util.stream.Stream;
  */
 final class Servers implements AutoCloseable {
 
-    private static final List<String> SCRIPTS = List.of("requests.lua", "varve.lua", "etcd.lua");
     private static final Pattern VARVE_VOTER = Pattern.compile("\\{[^{}]*\"voter\":true[^{}]*\"reachable\":true");
     private static final Pattern ETCD_MEMBER = Pattern.compile("\"member_id\":\"([0-9]+)\"");
     private static final Pattern ETCD_LEADER = Pattern.compile("\"leader\":\"([0-9]+)\"");
@@ -63,9 +59,7 @@ final class Servers implements AutoCloseable {
                     "{\"success\":[",
                     "]}");
             Path directory = processes.directory();
-            for (String script : SCRIPTS) {
-                copy(script, directory);
-            }
+            Wrk.copyScripts(directory);
             Path varveScript = directory.resolve("varve.lua");
             EnumSet<Operation> all = EnumSet.allOf(Operation.class);
             contenders.add(new Contender(Contender.VARVE, all, new Wrk(processes, varveScript, varveUrl)));
@@ -207,14 +201,6 @@ final class Servers implements AutoCloseable {
 
     private static String base64(String text) {
         return Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.US_ASCII));
-    }
-
-    private static void copy(String script, Path directory) {
-        try (InputStream in = Objects.requireNonNull(Servers.class.getResourceAsStream(script), script)) {
-            Files.write(directory.resolve(script), in.readAllBytes());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     @Override

@@ -124,11 +124,16 @@ public final class SoakBench implements Callable<Integer> {
         try (Progress progress = Progress.start(console, "soaking", minutes * 60L, " s", 1)) {
             SoakChild child = start(processes, random);
             double restart = pause(random);
+            int nextMinute = 0;
             while (seconds() < minutes * 60) {
                 LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
                 sample(child, model, store);
                 progress.step(1);
-                progress.message(errorCount.get() + " errors, " + events.size() + " restarts");
+                String state = errorCount.get() + " errors, " + events.size() + " restarts";
+                progress.message(state);
+                if (!console.terminal() && seconds() >= 60.0 * nextMinute) {
+                    progress.say("minute " + nextMinute++ + " of " + minutes + ": " + state);
+                }
                 if (!child.isAlive()) {
                     throw new Failure("the process of the store ended: " + child.tail());
                 }

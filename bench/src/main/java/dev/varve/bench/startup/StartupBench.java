@@ -6,9 +6,9 @@ import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.ServerStarter;
+import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.Progress;
 import dev.varve.cli.bench.PutLoad;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -100,19 +100,17 @@ public final class StartupBench implements Callable<Integer> {
 
     private Results measure(Processes processes) throws IOException {
         Results results = new Results();
-        try (Progress progress = Progress.start(console, "measuring", rounds, " rounds", 1)) {
-            if (warmUp > 0) {
-                progress.message("warming up the load generator");
-                measure(processes, new Results.Round(0), warmUp);
-            }
-            for (int number = 0; number < rounds; number++) {
-                processes.settle();
-                Results.Round round = new Results.Round(Machine.busyShare());
-                progress.message("round " + (number + 1));
-                StartupReport.add(round, measure(processes, round, seconds));
-                results.add(round);
-                progress.step(1);
-            }
+        Steps steps = new Steps(console);
+        if (warmUp > 0) {
+            steps.say("warming up the load generator");
+            measure(processes, new Results.Round(0), warmUp);
+        }
+        for (int number = 0; number < rounds; number++) {
+            processes.settle();
+            Results.Round round = new Results.Round(Machine.busyShare());
+            steps.say("round " + (number + 1) + " of " + rounds);
+            StartupReport.add(round, measure(processes, round, seconds));
+            results.add(round);
         }
         return results;
     }

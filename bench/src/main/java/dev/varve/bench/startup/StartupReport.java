@@ -31,7 +31,7 @@ final class StartupReport {
                     series(FIRST, Series.PER_SECOND),
                     List.of(series(STEADY, Series.PER_SECOND)),
                     Bound.AT_LEAST,
-                    0.3),
+                    0.4),
             new Target(
                     "first " + FIRST_SECONDS + " s, p99 in microseconds",
                     series(FIRST, Series.P99_MICROS),

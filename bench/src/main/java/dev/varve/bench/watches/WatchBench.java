@@ -2,8 +2,10 @@ package dev.varve.bench.watches;
 
 import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.OutputDirectory;
+import dev.varve.bench.harness.ProcessMemory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
+import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
@@ -11,7 +13,6 @@ import dev.varve.cli.bench.PutLoad;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -101,24 +102,29 @@ public final class WatchBench implements Callable<Integer> {
     /** Measures each rate of puts in two rounds, of which the faster counts. */
     private void measure(Processes processes, Process process, InetSocketAddress server, Runnable awaitClosed)
             throws IOException {
+        Steps steps = new Steps(console);
+        steps.say("warming up");
         PutLoad.run(server, CLIENTS, VALUE_BYTES, 2 * seconds); // Compiles the code of both sides.
         double without = 0;
         double with = 0;
         long idleBytes = 0;
         for (int round = 0; round < 2; round++) {
+            steps.say("round " + (round + 1) + " of 2: idle connections");
             try (WatchConnections connections = new WatchConnections(server, watches, i -> "/livez")) {
                 await(connections, () -> connections.answered() == watches);
-                idleBytes = liveBytes(processes, process);
+                idleBytes = ProcessMemory.liveHeapBytes(processes, process);
                 without = Math.max(without, puts(server));
             }
             awaitClosed.run();
+            steps.say("round " + (round + 1) + " of 2: idle watches");
             try (WatchConnections connections = open(server)) {
                 if (round == 1) {
                     say("memory of an idle watch beside that of an idle connection: "
-                            + (liveBytes(processes, process) - idleBytes) / watches + " bytes");
+                            + (ProcessMemory.liveHeapBytes(processes, process) - idleBytes) / watches + " bytes");
                 }
                 with = Math.max(with, puts(server));
                 if (round == 1) {
+                    steps.say("the delay of changes");
                     measureArrival(server, connections);
                 }
             }
@@ -162,18 +168,6 @@ public final class WatchBench implements Callable<Integer> {
     private double puts(InetSocketAddress server) throws IOException {
         return PutLoad.Interval.of(PutLoad.run(server, CLIENTS, VALUE_BYTES, seconds))
                 .rate();
-    }
-
-    /** The objects that are in use in the server, after a collection. */
-    private static long liveBytes(Processes processes, Process process) {
-        Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
-        List<String> lines = processes.run(
-                "jcmd", List.of(jcmd.toString(), String.valueOf(process.pid()), "GC.class_histogram"), 60);
-        return lines.stream()
-                .filter(line -> line.startsWith("Total"))
-                .mapToLong(line -> Long.parseLong(line.strip().replaceAll("Total +[0-9]+ +([0-9]+).*", "$1")))
-                .findFirst()
-                .orElseThrow(() -> new Failure("jcmd says nothing of the heap."));
     }
 
     private static void await(WatchConnections connections, BooleanSupplier condition) {

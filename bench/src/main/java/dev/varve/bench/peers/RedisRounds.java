@@ -1,0 +1,150 @@
+package dev.varve.bench.peers;
+
+import dev.varve.bench.harness.BarChart;
+import dev.varve.bench.harness.Machine;
+import dev.varve.bench.harness.Results;
+import dev.varve.bench.harness.Series;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.ToDoubleFunction;
+
+/** Runs workloads on several servers in turns, with data that fit into memory. Closing ends the servers. */
+final class RedisRounds implements AutoCloseable {
+
+    private final RedisRun run;
+    private final String part;
+    private final List<RedisWorkload> workloads;
+    private final Map<String, Entrant> entrants = new LinkedHashMap<>();
+    private final Results results = new Results();
+
+    private record Entrant(RedisServer server, RedisProcess process, RedisLoad load) {}
+
+    /** @param part the name of the part, for the progress and for directories */
+    RedisRounds(RedisRun run, String part, List<RedisWorkload> workloads) {
+        this.run = run;
+        this.part = part;
+        this.workloads = workloads;
+    }
+
+    /**
+     * Starts a server, fills it, and warms it up. The warm-up also tells how many requests each workload needs.
+     *
+     * @param title the title of its column
+     */
+    void enter(String title, RedisServer server, int keys) throws IOException {
+        run.steps().say(part + ": filling " + title);
+        RedisProcess process = new RedisProcess(
+                run.processes(),
+                part + "-" + entrants.size(),
+                (directory, port) -> server.command(run.varve(), directory, port));
+        RedisLoad load = new RedisLoad(run.processes(), process, keys, run.bullMq());
+        entrants.put(title, new Entrant(server, process, load));
+        if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
+            new RedisFill(process.port()).strings(keys);
+        }
+        if (!Collections.disjoint(workloads, RedisWorkload.COLLECTIONS)) {
+            new RedisFill(process.port()).collections(keys);
+        }
+        run.steps().say(part + ": warming up " + title);
+        long end =
+                System.nanoTime() + (server == RedisServer.VARVE ? TimeUnit.SECONDS.toNanos(run.warmUpSeconds()) : 0);
+        // Every workload runs at least once. Later passes end when the time is over.
+        for (int i = 0; i < workloads.size() || System.nanoTime() - end < 0; i++) {
+            RedisWorkload workload = workloads.get(i % workloads.size());
+            if (server.runs(workload)) {
+                var _ = load.run(workload, 0.5);
+            }
+        }
+    }
+
+    /** Runs all rounds. Another server is first in each round. */
+    void measure() throws IOException {
+        for (int number = 0; number < run.rounds(); number++) {
+            Results.Round round = new Results.Round(Machine.busyShare());
+            List<Map.Entry<String, Entrant>> order = new ArrayList<>(entrants.entrySet());
+            Collections.rotate(order, number);
+            for (RedisWorkload workload : workloads) {
+                run.steps().say(part + ": round " + (number + 1) + " of " + run.rounds() + ", " + workload.title());
+                for (Map.Entry<String, Entrant> each : order) {
+                    if (each.getValue().server().runs(workload)) {
+                        round.add(
+                                workload.id(),
+                                each.getKey(),
+                                each.getValue().load().run(workload, run.seconds()));
+                    }
+                }
+            }
+            results.add(round);
+        }
+    }
+
+    /** Takes a figure of each server once, and adds it to the last round. */
+    void sample(String subject, String figure, ToDoubleFunction<RedisProcess> measure) {
+        Results.Round last = results.rounds().getLast();
+        entrants.forEach(
+                (title, entrant) -> last.add(subject, title, Map.of(figure, measure.applyAsDouble(entrant.process()))));
+    }
+
+    Results results() {
+        return results;
+    }
+
+    List<String> titles() {
+        return List.copyOf(entrants.keySet());
+    }
+
+    /** Returns the medians of all workloads, line by line. */
+    List<String> table() {
+        List<String> lines = RedisSection.head(part + ": requests/s (p99 in ms; processor time in µs)", titles());
+        workloads.forEach(
+                workload -> lines.add(RedisSection.row(workload.title(), titles(), title -> cell(workload, title))));
+        return lines;
+    }
+
+    private String cell(RedisWorkload workload, String title) {
+        ToDoubleFunction<String> median = figure -> results.median(new Series(workload.id(), title, figure));
+        if (Double.isNaN(median.applyAsDouble(Series.PER_SECOND))) {
+            return "does not run";
+        }
+        return String.format(
+                Locale.ROOT,
+                "%,.0f (%.1f; %.1f)",
+                median.applyAsDouble(Series.PER_SECOND),
+                median.applyAsDouble(Series.P99_MICROS) / 1e3,
+                median.applyAsDouble(RedisLoad.CPU_MICROS));
+    }
+
+    /** Returns a line of the table for a figure that {@link #sample} took. */
+    String row(String title, String subject, String figure) {
+        return RedisSection.row(
+                title,
+                titles(),
+                column -> String.format(Locale.ROOT, "%,.1f", results.median(new Series(subject, column, figure))));
+    }
+
+    /** Returns the rates of all workloads. */
+    List<BarChart.Group> chart() {
+        return workloads.stream()
+                .map(workload -> new BarChart.Group(
+                        workload.title(),
+                        titles().stream()
+                                .map(title -> new BarChart.Bar(
+                                        title, results.median(new Series(workload.id(), title, Series.PER_SECOND))))
+                                .filter(bar -> !Double.isNaN(bar.value()))
+                                .toList()))
+                .toList();
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (Entrant entrant : entrants.values()) {
+            entrant.process().close();
+        }
+    }
+}
