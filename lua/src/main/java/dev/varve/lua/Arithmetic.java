@@ -38,11 +38,24 @@ final class Arithmetic extends Expression {
     private final Expression left;
     private final Expression right;
 
-    Arithmetic(int line, Operator operator, Expression left, Expression right) {
+    private Arithmetic(int line, Operator operator, Expression left, Expression right) {
         super(line, left, right);
         this.operator = operator;
         this.left = left;
         this.right = right;
+    }
+
+    /** Returns the operation, or its result where Lua's compiler computes that. */
+    static Expression of(int line, Operator operator, Expression left, Expression right) {
+        if (left instanceof Constant first
+                && first.value instanceof Double a
+                && right instanceof Constant second
+                && second.value instanceof Double b
+                && (operator != Operator.DIVIDE || b != 0)
+                && !Double.isNaN(operator.apply(a, b))) {
+            return new Constant(operator.apply(a, b));
+        }
+        return new Arithmetic(line, operator, left, right);
     }
 
     static Expression negation(int line, Expression operand) {

@@ -1,5 +1,7 @@
 package dev.varve.lua;
 
+import org.jspecify.annotations.Nullable;
+
 /** An expression whose value is true or false. */
 abstract class Comparison extends Expression {
 
@@ -19,9 +21,20 @@ abstract class Comparison extends Expression {
     static final class Not extends Comparison {
         private final Expression operand;
 
-        Not(Expression operand) {
+        private Not(Expression operand) {
             super(0, operand);
             this.operand = operand;
+        }
+
+        static Expression of(Expression operand) {
+            return operand instanceof Constant known ? new Constant(!Values.isTrue(known.value)) : new Not(operand);
+        }
+
+        @Override
+        @Nullable
+        Boolean assumedTruth() {
+            Boolean truth = operand.assumedTruth();
+            return truth == null ? null : !truth;
         }
 
         @Override

@@ -1,5 +1,6 @@
 package dev.varve.lua;
 
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A node that has a value. This file also holds the expressions that only pass a value on. */
@@ -28,6 +29,16 @@ abstract class Expression extends Node {
         return null;
     }
 
+    /**
+     * Returns the truth that Lua assumes when it looks for a {@link #name}, or null. Lua follows its bytecode for that,
+     * and takes every jump. So it assumes that an operand of {@code and} is false, and an operand of {@code or} is
+     * true, unless the operand has an assumed truth of its own.
+     */
+    @Nullable
+    Boolean assumedTruth() {
+        return null;
+    }
+
     /** Pushes the first value of each expression, and all values of the last one. */
     static void pushAll(Frame frame, Expression[] list) {
         int last = list.length - 1;
@@ -51,6 +62,11 @@ abstract class Expression extends Node {
         @Nullable
         Object evaluate(Frame frame) {
             return value;
+        }
+
+        @Override
+        Boolean assumedTruth() {
+            return Values.isTrue(value);
         }
     }
 
@@ -97,6 +113,12 @@ abstract class Expression extends Node {
         Name name() {
             return inner.name();
         }
+
+        @Override
+        @Nullable
+        Boolean assumedTruth() {
+            return inner.assumedTruth();
+        }
     }
 
     /** {@code and} or {@code or}. */
@@ -104,12 +126,34 @@ abstract class Expression extends Node {
         private final boolean isOr;
         private final Expression left;
         private final Expression right;
+        private final boolean assumesRight;
+        private final @Nullable Boolean assumedTruth;
 
-        Choice(boolean isOr, Expression left, Expression right) {
+        private Choice(boolean isOr, Expression left, Expression right) {
             super(0, left, right);
             this.isOr = isOr;
             this.left = left;
             this.right = right;
+            this.assumesRight = Objects.equals(left.assumedTruth(), !isOr);
+            this.assumedTruth = assumesRight ? right.assumedTruth() : Boolean.valueOf(isOr);
+        }
+
+        static Expression of(boolean isOr, Expression left, Expression right) {
+            return left instanceof Constant known && Values.isTrue(known.value) != isOr && right instanceof Constant
+                    ? right
+                    : new Choice(isOr, left, right);
+        }
+
+        @Override
+        @Nullable
+        Name name() {
+            return assumesRight ? right.name() : null;
+        }
+
+        @Override
+        @Nullable
+        Boolean assumedTruth() {
+            return assumedTruth;
         }
 
         @Override

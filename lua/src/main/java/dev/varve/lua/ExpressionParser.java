@@ -49,18 +49,18 @@ final class ExpressionParser {
     private Expression binary(Token operator, Expression left, Expression right) {
         int line = lexer.lastLine;
         return switch (operator) {
-            case AND, OR -> new Expression.Choice(operator == Token.OR, left, right);
+            case AND, OR -> Expression.Choice.of(operator == Token.OR, left, right);
             case EQUAL, UNEQUAL -> new Comparison.Equality(line, operator == Token.EQUAL, left, right);
             case LESS, GREATER -> new Comparison.Order(line, operator == Token.GREATER, false, left, right);
             case LESS_OR_EQUAL, GREATER_OR_EQUAL ->
                 new Comparison.Order(line, operator == Token.GREATER_OR_EQUAL, true, left, right);
             case CONCAT -> Concatenation.of(line, left, right);
-            case PLUS -> new Arithmetic(line, Operator.ADD, left, right);
-            case MINUS -> new Arithmetic(line, Operator.SUBTRACT, left, right);
-            case STAR -> new Arithmetic(line, Operator.MULTIPLY, left, right);
-            case SLASH -> new Arithmetic(line, Operator.DIVIDE, left, right);
-            case PERCENT -> new Arithmetic(line, Operator.MODULO, left, right);
-            case CARET -> new Arithmetic(line, Operator.POWER, left, right);
+            case PLUS -> Arithmetic.of(line, Operator.ADD, left, right);
+            case MINUS -> Arithmetic.of(line, Operator.SUBTRACT, left, right);
+            case STAR -> Arithmetic.of(line, Operator.MULTIPLY, left, right);
+            case SLASH -> Arithmetic.of(line, Operator.DIVIDE, left, right);
+            case PERCENT -> Arithmetic.of(line, Operator.MODULO, left, right);
+            case CARET -> Arithmetic.of(line, Operator.POWER, left, right);
             default -> throw new IllegalArgumentException(operator + " is not an operator");
         };
     }
@@ -92,7 +92,7 @@ final class ExpressionParser {
         lexer.advance();
         Expression operand = expression(Token.UNARY_STRENGTH);
         return switch (operator) {
-            case NOT -> new Comparison.Not(operand);
+            case NOT -> Comparison.Not.of(operand);
             case HASH -> new Length(lexer.lastLine, operand);
             default -> Arithmetic.negation(lexer.lastLine, operand);
         };
@@ -134,7 +134,7 @@ final class ExpressionParser {
         }
         Expression inner = expression();
         lexer.expectClosing(Token.CLOSE_PARENTHESIS, Token.OPEN_PARENTHESIS, line);
-        return new Expression.Enclosed(inner);
+        return inner instanceof Constant ? inner : new Expression.Enclosed(inner);
     }
 
     /** Parses a dot or colon, and a name. */

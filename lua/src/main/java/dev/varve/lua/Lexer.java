@@ -28,6 +28,7 @@ final class Lexer {
     private int position;
     private int tokenStart;
     private int levels;
+    private boolean lookedAhead;
 
     Token token = Token.EOF;
 
@@ -56,10 +57,18 @@ final class Lexer {
         skipSpace();
         tokenStart = position;
         token = read();
+        if (lookedAhead) {
+            lastLine = line;
+            lookedAhead = false;
+        }
     }
 
-    /** Returns whether the token after the current one is {@code =}. */
+    /**
+     * Returns whether the token after the current one is {@code =}. As in Lua, the current token then counts as part of
+     * that token's line. So a call may begin in the line after a name that opens an item of a table.
+     */
     boolean assignmentFollows() {
+        lookedAhead = true;
         int oldPosition = position;
         int oldLine = line;
         skipSpace();

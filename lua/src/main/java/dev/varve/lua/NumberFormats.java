@@ -48,7 +48,9 @@ public final class NumberFormats {
     private static String shorter(BigDecimal exact, int digits, boolean alternate) {
         BigDecimal rounded = round(exact, digits).stripTrailingZeros();
         int exponent = exponent(rounded);
-        int shown = alternate ? digits : rounded.precision();
+        // glibc keeps no zeros if only the rounding has made the number too long for the fixed form.
+        boolean carried = exponent == digits && exponent(exact) < digits;
+        int shown = alternate && !carried ? digits : rounded.precision();
         return exponent < -4 || exponent >= digits
                 ? scientific(rounded, shown - 1, alternate)
                 : fixed(rounded, Math.max(0, shown - 1 - exponent), alternate);

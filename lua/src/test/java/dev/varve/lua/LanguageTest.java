@@ -17,6 +17,8 @@ class LanguageTest {
             return '10' + 1, ' 0x10 ' * 1, 1 .. 2, 'a' .. 1.5 .. 'b', '1' == 1 => 11 16 12 a1.5b false
             return nil or false, 1 and nil, 0 and 'x', not 0, 'a' < 'b', 'Z' >= 'a' => false nil x false true false
             return '\\65\\t\\'' == "A\\9'", [==[$a]]]==], #[[$$]] --[[ x ]] => true a]] 1
+            return ('%#.3g %#.3g %#.3g'):format(999.9, 1000, 99.99) => 1.e+03 1.00e+03 100.
+            return ({type$(1)})[1] => number
             local a, b, c = (function() return 1, 2 end)() a, b = b, a return a, b, c => 2 1 nil
             local t, i = {}, 1 i, t[i] = 2, 'x' return t[1], t[2] => x nil
             local function f(...) return select('#', ...), ... end return f(nil, 2), (f()), f(3, nil) => 2 0 2 3 nil
@@ -43,6 +45,13 @@ class LanguageTest {
             local a$$return a.b => test:3: attempt to index local 'a' (a nil value)
             local t = {} return t.a.b => test:1: attempt to index field 'a' (a nil value)
             local u return (function() return u + 1 end)() => test:1: attempt to perform arithmetic on upvalue 'u' (a nil value)
+            local t = {} return (false or t.none) % 2 => test:1: attempt to perform arithmetic on field 'none' (a nil value)
+            local a, b return (a and 1 or b).x => test:1: attempt to index local 'b' (a nil value)
+            local a, b return (a or b).x => test:1: attempt to index a nil value
+            local a, b return #(not (a and 1) and b) => test:1: attempt to get length of local 'b' (a nil value)
+            local b return (1 + 2 and b)() => test:1: attempt to call local 'b' (a nil value)
+            local b return (1 / 0 and b)() => test:1: attempt to call a nil value
+            local t = {} return t[(nil or 'k')].x => test:1: attempt to index field 'k' (a nil value)
             missing() => test:1: attempt to call global 'missing' (a nil value)
             ('x'):nothing() => test:1: attempt to call method 'nothing' (a nil value)
             return 'a' .. {} .. 'b' => test:1: attempt to concatenate a table value

@@ -106,7 +106,7 @@ class LimitsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"(", "{", "- ", "1 .. ", "1 + ", "a.b", "a[", "f(", "function() return ", "function() do "})
+    @ValueSource(strings = {"(", "{", "- ", "1 .. ", "x + ", "a.b", "a[", "f(", "function() return ", "function() do "})
     void theParserRefusesDeepNesting(String piece) {
         assertThatThrownBy(() -> onStack(2 * SMALL_STACK_BYTES, "return " + piece.repeat(5000) + "1"))
                 .cause()

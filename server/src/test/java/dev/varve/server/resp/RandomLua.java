@@ -60,7 +60,7 @@ final class RandomLua {
 
     /** Returns the next command. */
     List<String> next() {
-        return switch (random.nextInt(12)) {
+        return switch (random.nextInt(13)) {
             case 0, 1, 2 -> List.of("EVAL", SHOW + program(), "0");
             case 3 -> List.of("SCRIPT", "LOAD", damaged());
             case 4, 5 -> call(search(), text("ab(c) 1.%\0", 8), pattern());
@@ -69,6 +69,7 @@ final class RandomLua {
             case 8 ->
                 call(messagePack(), text("\1\u0081\u0091\u0092\u00a1\u00c0\u00c3\u00cc\u00d1\u00d9\u00dc\u00ffa", 6));
             case 9 -> call(struct(), repeated(3, () -> pick("< > ! !2 b B h H l L T i I3 i2 f d x s c c2 c0 y")));
+            case 10 -> List.of("EVAL", naming(), "0");
             default -> call(library(), text("01.ex-+ afN", 5));
         };
     }
@@ -119,6 +120,23 @@ final class RandomLua {
                 + pick("( ) [[ ]] [= -- --[[ ' end = , ... break 1x \\ ~ \n( . : { } ; function")
                         .repeat(random.nextInt(2))
                 + text.substring(Math.min(text.length(), at + random.nextInt(4)));
+    }
+
+    /** Returns a program whose error names a variable or not, by the operators around it and by its line. */
+    private String naming() {
+        String use = oneOf("@ + 1", "-@", "#@", "@.x", "@()", "@:f()", "@ .. 'a'", "'a' .. @", "t[@].x", "t[@]()");
+        return "local t, u = {} return (function(p) return {" + oneOf("", "", "type\n(1), ", "p\n.x, ", "none\n\n, ")
+                + use.replace("@", "(" + condition(3) + ")") + "} end)()";
+    }
+
+    private String condition(int depth) {
+        return switch (random.nextInt(depth == 0 ? 2 : 7)) {
+            case 0 -> pick("p u t t.none");
+            case 1 -> pick("nil false true 1 'k' 1+2 -(1) 1/0 1%0 2^0.5 '1'+1 p==u #t");
+            case 2 -> "not (" + condition(depth - 1) + ")";
+            case 3 -> "(" + condition(depth - 1) + ")";
+            default -> condition(depth - 1) + " " + pick("and or") + " " + condition(depth - 1);
+        };
     }
 
     private String block(int depth) {
