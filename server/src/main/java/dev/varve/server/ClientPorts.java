@@ -167,10 +167,10 @@ final class ClientPorts {
         }
     }
 
-    /** Clients that wait get a quarter of the memory for large requests, so that they cannot stop the others. */
+    /** Clients that wait get a third of the memory for large requests, so that they cannot stop the others. */
     private WaitingMemory waitingMemory() {
         MemoryBudget budget = loops.network().memory().large();
-        return new WaitingMemory(budget.capacityBytes() / 4, budget::tryGrow, budget::release);
+        return new WaitingMemory(budget.capacityBytes() / 3, budget::tryGrow, budget::release);
     }
 
     private List<Gauge> gauges(Watches watches, Waits waits, List<Gauge> more) {

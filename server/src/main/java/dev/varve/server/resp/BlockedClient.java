@@ -63,7 +63,8 @@ final class BlockedClient implements Waiter {
             if (connection.loop().network().draining()) {
                 throw stopping();
             }
-            wait = connection.server().services().waits().waiters().add(demand, this);
+            String user = connection.login().caller().name();
+            wait = connection.server().services().waits().waiters().add(user, demand, this);
         } catch (CommandException e) {
             reply(out -> out.error(e.reply()));
             return;

@@ -157,7 +157,7 @@ public final class Channels implements AutoCloseable {
          * Subscribes to all names or to none, once a leader has confirmed that this node is current. The caller has
          * checked the {@linkplain #requireRight rights}.
          *
-         * @param user the name of the user against whose limit patterns count
+         * @param user the name of the user against whose limits the subscriptions count
          */
         public void add(String user, SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
             follower.whenCurrent(withinNanos, failure -> {
@@ -181,7 +181,7 @@ public final class Channels implements AutoCloseable {
                     .distinct()
                     .toList();
             topics.requireRoom(user, kind, added);
-            memory.hold(added.stream().mapToLong(Subscriptions::bytes).sum());
+            memory.hold(user, added.stream().mapToLong(Subscriptions::bytes).sum());
             for (byte[] name : names) {
                 String text = Names.of(name);
                 if (!held.containsKey(text)) {
@@ -242,8 +242,7 @@ public final class Channels implements AutoCloseable {
         private void drop(SubscriptionKind kind, String name) {
             Topic topic = of(kind).remove(name);
             if (topic != null) {
-                topics.remove(kind, topic, subscriber);
-                memory.release(bytes(name));
+                memory.release(topics.remove(kind, topic, subscriber), bytes(name));
             }
         }
 

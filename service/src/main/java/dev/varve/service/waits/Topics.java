@@ -134,13 +134,16 @@ final class Topics implements Audience {
         return topic;
     }
 
-    void remove(SubscriptionKind kind, Topic topic, Subscriber subscriber) {
-        charge(Objects.requireNonNull(topic.subscribers.remove(subscriber)), topic, -1);
+    /** Ends a subscription, and returns the user who has added it. */
+    String remove(SubscriptionKind kind, Topic topic, Subscriber subscriber) {
+        String user = Objects.requireNonNull(topic.subscribers.remove(subscriber));
+        charge(user, topic, -1);
         topic.count = topic.subscribers.size();
         if (topic.count == 0) {
             of(kind).remove(topic.name);
             account(topic, -1);
         }
+        return user;
     }
 
     /** Counts a subscription that a user adds, by 1, or ends, by -1. */

@@ -85,6 +85,7 @@ public final class Waiters implements AutoCloseable {
 
     /** One blocked command. Its client may call the public methods. */
     public final class Wait {
+        private final String user;
         private final Demand demand;
         private final Waiter waiter;
         private final long bytes;
@@ -101,7 +102,8 @@ public final class Waiters implements AutoCloseable {
         private boolean expired;
         private @Nullable Line claim;
 
-        private Wait(Demand demand, Waiter waiter, long bytes) {
+        private Wait(String user, Demand demand, Waiter waiter, long bytes) {
+            this.user = user;
             this.demand = demand;
             this.waiter = waiter;
             this.bytes = bytes;
@@ -137,7 +139,7 @@ public final class Waiters implements AutoCloseable {
                 ended = true;
                 blocked.addAndGet(counted ? -1 : 0);
             }
-            memory.release(bytes);
+            memory.release(user, bytes);
             follower.execute(() -> leave(this));
         }
 
@@ -156,12 +158,13 @@ public final class Waiters implements AutoCloseable {
     /**
      * Begins to wait. The caller has checked the rights, and must {@linkplain Wait#end end} the wait.
      *
+     * @param user the name of the user against whose limit the wait counts
      * @throws ServiceException if there is no memory for it
      */
-    public Wait add(Demand demand, Waiter waiter) {
+    public Wait add(String user, Demand demand, Waiter waiter) {
         long bytes = WAIT_BYTES + demand.memoryBytes() + (long) demand.keys().size() * PLACE_BYTES;
-        memory.hold(bytes);
-        Wait wait = new Wait(demand, waiter, bytes);
+        memory.hold(user, bytes);
+        Wait wait = new Wait(user, demand, waiter, bytes);
         follower.execute(() -> join(wait));
         return wait;
     }

@@ -1,20 +1,25 @@
 package dev.varve.service.waits;
 
 import dev.varve.service.ServiceException;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 
 /**
  * The memory of blocked commands and subscriptions. They can last for days, so they may take only a part of the budget
- * for requests. Thread-safe.
+ * for requests. A user may take three quarters of what the other users leave. Thread-safe.
  */
 public final class WaitingMemory {
 
     private final long bytesMax;
     private final LongPredicate reserve;
     private final LongConsumer release;
-    private final AtomicLong heldBytes = new AtomicLong();
+
+    /** Guarded by this, like the following field. */
+    private final Map<String, Long> byUser = new HashMap<>();
+
+    private long heldBytes;
 
     /**
      * Creates a part of a budget.
@@ -29,33 +34,46 @@ public final class WaitingMemory {
     }
 
     /**
-     * Reserves memory.
+     * Reserves memory for a user.
      *
      * @throws ServiceException if there is too little
      */
-    void hold(long bytes) {
-        if (heldBytes.addAndGet(bytes) > bytesMax) {
-            long held = heldBytes.addAndGet(-bytes);
-            throw new ServiceException(
-                    ServiceException.Kind.TOO_LARGE,
-                    "blocked commands and subscriptions use " + held + " bytes, this one needs " + bytes
-                            + ", and the limit is " + bytesMax
-                            + ". Wait for fewer keys or channels, or start the server with a larger --memory");
-        } else if (!reserve.test(bytes)) {
-            heldBytes.addAndGet(-bytes);
+    void hold(String user, long bytes) {
+        charge(user, bytes);
+        if (!reserve.test(bytes)) {
+            count(user, -bytes);
             throw new ServiceException(
                     ServiceException.Kind.OVERLOADED,
                     "the server has too little free memory for the command (--memory). Send it again later");
         }
     }
 
-    void release(long bytes) {
-        heldBytes.addAndGet(-bytes);
+    private synchronized void charge(String user, long bytes) {
+        long own = byUser.getOrDefault(user, 0L);
+        long limit = (bytesMax - (heldBytes - own)) / 4 * 3;
+        if (bytes > 0 && own + bytes > limit) {
+            throw new ServiceException(
+                    ServiceException.Kind.TOO_LARGE,
+                    "this user's blocked commands and subscriptions use " + own + " bytes, this one needs " + bytes
+                            + ", and the limit is " + limit
+                            + ". Wait for fewer keys or channels, or start the server with a larger --memory");
+        }
+        count(user, bytes);
+    }
+
+    private synchronized void count(String user, long bytes) {
+        heldBytes += bytes;
+        byUser.merge(user, bytes, Long::sum);
+        byUser.remove(user, 0L);
+    }
+
+    void release(String user, long bytes) {
+        count(user, -bytes);
         release.accept(bytes);
     }
 
     /** The memory that is reserved now. */
-    public long heldBytes() {
-        return heldBytes.get();
+    public synchronized long heldBytes() {
+        return heldBytes;
     }
 }

@@ -144,7 +144,7 @@ class WaitsTest {
                 Arrays.stream(line.split(" ", -1)).map(Names::bytes).toArray(byte[][]::new));
         int before = waiters.count();
         Demand demand = Demand.of(Objects.requireNonNull(RedisCommands.find(arguments.bytes(0))), arguments);
-        Waiters.Wait wait = waiters.add(Objects.requireNonNull(demand), client);
+        Waiters.Wait wait = waiters.add("ann", Objects.requireNonNull(demand), client);
         while (waiters.count() == before && !Thread.currentThread().isInterrupted()) {
             LockSupport.parkNanos(100_000);
         }
