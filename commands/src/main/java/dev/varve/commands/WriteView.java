@@ -442,6 +442,11 @@ final class WriteView implements KeyView {
     }
 
     @Override
+    public long heldBytes() {
+        return heldBytes;
+    }
+
+    @Override
     public long diskNanos() {
         return prior.diskNanos();
     }

@@ -417,6 +417,11 @@ final class SequencerModel {
         public void hold(long bytes) {}
 
         @Override
+        public long heldBytes() {
+            return 0;
+        }
+
+        @Override
         public long diskNanos() {
             return 0;
         }

@@ -17,6 +17,10 @@ public final class ReplyBytes extends RespEncoder {
     private static final int END_BYTES = 2;
 
     private final @Nullable KeyView view;
+
+    /** What the earlier operations of a transaction or pipeline keep. */
+    private final long heldBeforeBytes;
+
     private byte[] bytes = new byte[FIRST_BYTES];
     private int length;
 
@@ -29,6 +33,7 @@ public final class ReplyBytes extends RespEncoder {
     public ReplyBytes(boolean version3, @Nullable KeyView view) {
         super(version3);
         this.view = view;
+        this.heldBeforeBytes = view == null ? 0 : view.heldBytes();
     }
 
     @Override
@@ -66,8 +71,15 @@ public final class ReplyBytes extends RespEncoder {
         return length == bytes.length ? bytes : Arrays.copyOf(bytes, length);
     }
 
-    /** Returns the reply as the result of an operation; see {@link Plan#encoded}. */
+    /**
+     * Returns the reply as the result of an operation; see {@link Plan#encoded}. That ends the operation, so of all the
+     * memory that it has counted, only the reply stays.
+     */
     public Result result() {
+        long keptBytes = heldBeforeBytes + bytes.length - FIRST_BYTES;
+        if (view != null && view.heldBytes() > keptBytes) {
+            view.hold(keptBytes - view.heldBytes());
+        }
         return new Result(null, 0, bytes());
     }
 }

@@ -266,6 +266,11 @@ final class ReadView implements KeyView, ReadCosts {
     }
 
     @Override
+    public long heldBytes() {
+        return heldBytes;
+    }
+
+    @Override
     public long diskNanos() {
         return diskNanos;
     }

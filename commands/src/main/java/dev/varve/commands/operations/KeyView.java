@@ -107,6 +107,9 @@ public interface KeyView {
      */
     void hold(long bytes);
 
+    /** Returns the sum of what was {@linkplain #hold counted} in this view. */
+    long heldBytes();
+
     /** Returns for how long this run has waited for the disk so far. */
     long diskNanos();
 

@@ -117,6 +117,11 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
+    public long heldBytes() {
+        return heldBytes;
+    }
+
+    @Override
     public long diskNanos() {
         return view.diskNanos();
     }

@@ -49,7 +49,7 @@ enum ScriptFuzzing {
             new Class<?>[] {KeyView.class},
             (_, method, _) -> switch (method.getName()) {
                 case "spend", "hold" -> null;
-                case "diskNanos" -> 0L;
+                case "diskNanos", "heldBytes" -> 0L;
                 case "random" -> new Random(1);
                 default -> throw new CommandException("ERR there are no keys");
             });
