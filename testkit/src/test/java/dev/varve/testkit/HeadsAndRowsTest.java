@@ -21,6 +21,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.index.TableInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -187,7 +188,10 @@ class HeadsAndRowsTest {
     @Test
     void aCursorThatPassesManyDeletedRowsHasThemReplacedByARangeTombstone() {
         int rows = 5_000;
-        try (Store store = open(OPTIONS)) {
+        int runs = 0;
+        // Without an older reader, a merge could drop the range tombstone together with the rows that it hides.
+        try (Store store = open(OPTIONS.withSnapshotAge(Duration.ofDays(1)));
+                Snapshot _ = store.snapshot()) {
             for (Order order : Order.values()) {
                 byte[] key = order.name().getBytes(US_ASCII);
                 write(store, changes -> {
@@ -211,10 +215,10 @@ class HeadsAndRowsTest {
                     machine.clock().advance(Duration.ofSeconds(1));
                     LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
                 }
-                // A merge may have dropped the range tombstone already, together with the rows that it hides.
-                assertThat(store.state().manifestState().tables())
-                        .isNotEmpty()
-                        .allMatch(table -> table.tombstones() == 0);
+                List<TableInfo> tables = store.state().manifestState().tables();
+                assertThat(tables).allMatch(table -> table.tombstones() == 0);
+                assertThat(tables.stream().mapToLong(TableInfo::rangeTombstones).sum())
+                        .isEqualTo(++runs);
             }
         }
     }

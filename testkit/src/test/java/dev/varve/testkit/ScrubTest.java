@@ -2,6 +2,7 @@ package dev.varve.testkit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -175,6 +176,29 @@ class ScrubTest {
             assertThat(status.found())
                     .as("each place once")
                     .isEqualTo(status.damages().size());
+        }
+    }
+
+    /** Opening reads system data, which the tables of the fixture may hold. This table has none. */
+    @Test
+    void aDamageIsUnknownUntilAReadMeetsIt() throws IOException {
+        SimulatedEnvironment machine = SimulatedEnvironment.create(1);
+        byte[] key = "key".getBytes(UTF_8);
+        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
+            store.put(key, new byte[10]);
+            store.flush();
+        }
+        SimulatedDisk disk = machine.files().disk().copy();
+        for (Path path : disk.paths()) {
+            if (path.toString().endsWith(".table")) {
+                disk.flipBit(path, 8L * (FileHeader.BYTES + 5));
+            }
+        }
+        SimulatedEnvironment damaged = SimulatedEnvironment.on(new SimulatedFileSystem(disk), 1);
+        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), damaged.environment())) {
+            assertThat(store.scrubStatus().damages()).isEmpty();
+            assertThatThrownBy(() -> store.get(key)).isInstanceOf(StoreException.class);
+            assertThat(store.scrubStatus().damages()).hasSize(1);
         }
     }
 

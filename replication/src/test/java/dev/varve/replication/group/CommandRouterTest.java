@@ -324,41 +324,30 @@ class CommandRouterTest {
         assertThat(told).containsExactly("a " + Kind.CLOSED, "b " + Kind.CLOSED);
     }
 
-    private record Pop(boolean needsName, boolean isRepeatedUntilKnown) implements EncodedOperation {
+    /** An operation on one key that is only routed, and never run. */
+    private interface Routed extends EncodedOperation {
+
+        String key();
 
         @Override
-        public List<byte[]> keys() {
-            return List.of("list".getBytes(UTF_8));
+        default List<byte[]> keys() {
+            return List.of(key().getBytes(UTF_8));
         }
 
         @Override
-        public Result apply(KeyView view) {
+        default Result apply(KeyView view) {
             return Result.of(0);
         }
 
         @Override
-        public byte[] encode() {
+        default byte[] encode() {
             return new byte[0];
         }
     }
 
-    private record Script(String key, long extraNanos) implements EncodedOperation {
+    private record Pop(String key, boolean needsName, boolean isRepeatedUntilKnown) implements Routed {}
 
-        @Override
-        public List<byte[]> keys() {
-            return List.of(key.getBytes(UTF_8));
-        }
-
-        @Override
-        public Result apply(KeyView view) {
-            return Result.of(0);
-        }
-
-        @Override
-        public byte[] encode() {
-            return new byte[0];
-        }
-    }
+    private record Script(String key, long extraNanos) implements Routed {}
 
     private void submitScript(String key) {
         submit(key, Commands.transact(100, new Script(key, 1)));
@@ -425,8 +414,8 @@ class CommandRouterTest {
     @Test
     void theLeaderNamesAndRepeatsOnlyItsOwnCommandsThatNeedAName() {
         leadsHere = true;
-        submit("plain", Commands.transact(100, new Pop(false, false)));
-        submit("pop", Commands.transact(100, new Pop(true, false)));
+        submit("plain", Commands.transact(100, new Pop("list", false, false)));
+        submit("pop", Commands.transact(100, new Pop("list", true, false)));
         leadsHere = false;
         leader = "n2";
         decidedHere.forEach(callback ->
@@ -443,10 +432,10 @@ class CommandRouterTest {
     @Test
     void theTryOfABlockedClientOutlastsItsDeadlineOnlyIfItsOutcomeIsInDoubt() {
         leader = "n1";
-        submit("doubtful", Commands.transact(100, new Pop(true, true)));
+        submit("doubtful", Commands.transact(100, new Pop("list", true, true)));
         leader = null;
         arrivals.getFirst().lost(false, "no answer");
-        submit("unsent", Commands.transact(100, new Pop(true, true)));
+        submit("unsent", Commands.transact(100, new Pop("list", true, true)));
 
         now = TimeUnit.MINUTES.toNanos(29);
         runDelayed();
