@@ -57,9 +57,12 @@ final class Sentinel {
     /** The addresses of the other nodes, by their names. */
     private final Map<String, Address> addresses = new ConcurrentHashMap<>();
 
-    private volatile Address master;
+    /** The master of the last {@code +switch-master}. Guarded by this. */
+    private Address master;
+
     private volatile int looksWithoutLeader;
     private int looks;
+    private Address lastSeen;
 
     /**
      * Starts to tell the other nodes the address of this one.
@@ -72,6 +75,7 @@ final class Sentinel {
         this.admin = admin;
         this.switched = switched;
         this.master = own;
+        this.lastSeen = own;
         byte[] answer = address.getBytes(StandardCharsets.UTF_8);
         admin.questions().answer(Topic.ADDRESS, question -> CompletableFuture.completedFuture(answer));
     }
@@ -95,25 +99,33 @@ final class Sentinel {
         }
         String leader = admin.leader();
         looksWithoutLeader = leader == null ? Math.min(looksWithoutLeader + 1, ELECTION_LOOKS) : 0;
-        Address former = master;
-        master = leader == null ? own : addresses.getOrDefault(leader.substring(0, leader.indexOf('=')), own);
-        if (!master.equals(former)) {
-            switched.accept(String.join(" ", name, former.host, former.port, master.host, master.port));
+        Address seen = leader == null ? own : addresses.getOrDefault(leader.substring(0, leader.indexOf('=')), own);
+        if (!seen.equals(lastSeen)) { // An answer may have replaced a dead leader already.
+            lastSeen = announce(seen);
         }
+    }
+
+    /** Makes an address the master, and publishes that if it is a change. */
+    private synchronized Address announce(Address address) {
+        if (!address.equals(master)) {
+            switched.accept(String.join(" ", name, master.host, master.port, address.host, address.port));
+            master = address;
+        }
+        return address;
     }
 
     /** {@code SENTINEL subcommand [name]}. */
     Consumer<ReplyWriter> answer(Arguments arguments) {
         String subcommand = arguments.text(1).toUpperCase(Locale.ROOT);
         boolean known = arguments.size() > 2 && arguments.text(2).equals(name);
+        ClusterStatus status = admin.status();
         if (subcommand.equals("GET-MASTER-ADDR-BY-NAME")) {
-            Address now = master;
+            Address now = announce(addresses.getOrDefault(masterOf(status), own));
             return known && !isCutOff() ? out -> texts(out, List.of(now.host, now.port)) : ReplyWriter::nilArray;
         }
         if (arguments.size() > 2 && !known) {
             throw new CommandException("ERR No such master with that name");
         }
-        ClusterStatus status = admin.status();
         return switch (subcommand) {
             case "MASTER" -> fields(master(status));
             case "MASTERS" -> list(List.of(master(status)));
@@ -124,6 +136,14 @@ final class Sentinel {
         };
     }
 
+    /**
+     * Returns the node to which clients should connect now. The status has no leader as soon as the leader's connection
+     * is lost, before an election begins. A Celery worker tries only at that moment to return its prefetched jobs.
+     */
+    private static String masterOf(ClusterStatus status) {
+        return Objects.requireNonNullElse(status.leader(), status.node());
+    }
+
     private boolean isCutOff() {
         return looksWithoutLeader == ELECTION_LOOKS;
     }
@@ -131,8 +151,9 @@ final class Sentinel {
     private Map<String, String> master(ClusterStatus status) {
         long voters =
                 status.members().stream().filter(ClusterStatus.Member::voter).count();
-        String leader = Objects.requireNonNullElse(status.leader(), status.node());
-        Map<String, String> fields = instance(name, master, leader, isCutOff() ? "s_down,o_down,master" : "master");
+        String leader = masterOf(status);
+        Address address = announce(addresses.getOrDefault(leader, own));
+        Map<String, String> fields = instance(name, address, leader, isCutOff() ? "s_down,o_down,master" : "master");
         fields.put("role-reported", "master");
         fields.put("config-epoch", Long.toString(status.term()));
         fields.put("num-slaves", "0");
