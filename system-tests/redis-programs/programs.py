@@ -10,7 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 PACKAGES = [
     "redis-server", "python3-celery", "python3-rq", "python3-django-redis", "python3-channels-redis", "ruby-sidekiq",
     "ruby-activesupport", "ruby-actioncable", "php-cli", "php-redis", "php-predis", "php-laravel-framework",
-    "php-symfony-messenger", "php-symfony-redis-messenger"]
+    "php-symfony-messenger", "php-symfony-redis-messenger", "haproxy", "faketime"]
 
 NPM = ["bullmq@6.9.0", "bull@4.16.5", "ioredis@6.2.0", "socket.io@4.8.4", "socket.io-client@4.8.4",
        "@socket.io/redis-adapter@8.3.0", "redlock@4.2.0", "rate-limiter-flexible@11.7.1"]
@@ -24,9 +24,11 @@ class Loses(enum.Enum):
 
 
 class Program:
-    def __init__(self, name, file, has_worker=False, loses=Loses.NOTHING, fetchers=1):
+    """`via` is its way to a cluster. After `redelivery`, a worker takes up the jobs that another one has dropped."""
+
+    def __init__(self, name, file, has_worker=False, loses=Loses.NOTHING, fetchers=1, via="sentinel", redelivery=None):
         self.name, self.file, self.has_worker = name, HERE / file, has_worker
-        self.loses, self.fetchers = loses, fetchers
+        self.loses, self.fetchers, self.via, self.redelivery = loses, fetchers, via, redelivery
         self.command, self.environment = None, {}
 
     def install(self, directory):
@@ -53,10 +55,10 @@ class Program:
 
 PROGRAMS = {program.name: program for program in [
     Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10),
-    Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS),
+    Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h"),
     Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS),
-    Program("Laravel", "php/laravel_jobs.php", has_worker=True),
-    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True),
+    Program("Laravel", "php/laravel_jobs.php", has_worker=True, via="proxy"),
+    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, via="proxy"),
     Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True),
     Program("Bull", "node/bull-jobs.cjs", has_worker=True),
     Program("Spring-Session", "java/SpringSessions.java"),

@@ -1,8 +1,9 @@
 """One run of a program against one server.
 
 A program is started twice: with the argument "send", and, if it has a worker, with "work". The variable PORTS has the
-port of the server, or the ports of the sentinels. SECRET has the password, or is empty. The sender prints "ready", and
-then reads one number a line. For each, it queues a job, sends a message or does a round of calls. Both processes print:
+port of the server or the proxy, or the ports of the sentinels. SECRET has the password, or is empty. KILLS says how
+often the leader will be killed. The sender prints "ready", and then reads one number a line. For each, it queues a job,
+sends a message or does a round of calls. Both processes print:
 
     accepted N    the server has confirmed job N
     refused N     the library has reported an error, so the outcome is unknown
@@ -30,10 +31,11 @@ class Trial:
     def __init__(self, program, server, log):
         self.program, self.log, self.fails_over = program, log, server.kills > 0
         self.environment = {
-            **os.environ, **program.environment, "PORTS": ",".join(map(str, server.ports)), "SECRET": server.secret}
+            **os.environ, **program.environment, "PORTS": ",".join(map(str, server.ports_for(program))),
+            "SECRET": server.secret, "KILLS": str(server.kills)}
         self.seen = {word: set() for word in WORDS}
         self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
-        self.feeder = None
+        self.feeder, self.clock = None, []
         self.sender = self.start("send")
         if program.has_worker:
             threading.Thread(target=self.supervise, daemon=True).start()
@@ -42,8 +44,8 @@ class Trial:
         with self.log.open("a") as log:
             # Many programs start at once, and must not take the processors from the server.
             process = subprocess.Popen(
-                ["nice", *self.program.command, role], env=self.environment, cwd=self.log.parent, text=True, bufsize=1,
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, process_group=0)
+                ["nice", *self.clock, *self.program.command, role], env=self.environment, cwd=self.log.parent,
+                text=True, bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, process_group=0)
         self.processes.append(process)
         threading.Thread(target=self.read, args=(process,), daemon=True).start()
         return process
@@ -102,9 +104,21 @@ class Trial:
     def missing(self):
         return self.seen["accepted"].copy() - self.seen["done"].copy()
 
+    def await_redelivery(self):
+        """Starts a worker whose clock is ahead, once the queue is empty. Returns the jobs that were not done before."""
+        if not self.wait(lambda: max(self.seen["accepted"], key=int, default=None) in self.seen["done"]):
+            self.seen["wrong"].add("the worker has not reached the last job")
+        elif not self.wait(lambda: not self.missing(), seconds=10):
+            waiting = self.missing()
+            self.clock = ["faketime", "--exclude-monotonic", "-f", f"+{self.program.redelivery}"]
+            self.start("work")
+            return waiting
+        return set()
+
     def finish(self, kills):
         """Returns the outcome in words."""
         self.wait(lambda: self.answered() == self.sent)
+        waiting = self.await_redelivery() if kills and self.program.redelivery else set()
         loses = self.program.loses if kills else Loses.NOTHING
         allowed = {Loses.NOTHING: 0, Loses.FETCHED_JOBS: kills * self.program.fetchers, Loses.MESSAGES: self.sent // 2}
         if self.wait(lambda: len(self.missing()) <= allowed[loses]):
@@ -121,7 +135,8 @@ class Trial:
             return self.failure(f"{refused} of {self.sent} were refused, and {len(missing)} are lost")
         if not self.seen["end"]:
             return self.failure("it has not come to its end")
-        counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": refused, "lost": len(missing)}
+        counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": refused, "lost": len(missing),
+                  f"done only after {self.program.redelivery}": len(waiting - missing)}
         return ", ".join(f"{count} {word}" for word, count in counts.items() if count)
 
     def failure(self, text):

@@ -13,7 +13,7 @@ final class RedissonObjects {
     private static RedissonClient connect() {
         Config config = new Config().setPassword(Steps.SECRET);
         String[] addresses = Steps.PORTS.stream().map(port -> "redis://127.0.0.1:" + port).toArray(String[]::new);
-        if (Steps.FAILS_OVER) {
+        if (Steps.HAS_SENTINELS) {
             config.useSentinelServers()
                     .setMasterName("varve")
                     .setSentinelPassword(Steps.SECRET)

@@ -26,7 +26,7 @@ final class SpringSessions {
 
     private static LettuceConnectionFactory connections() {
         Set<String> addresses = Steps.PORTS.stream().map(port -> "127.0.0.1:" + port).collect(Collectors.toSet());
-        if (Steps.FAILS_OVER) {
+        if (Steps.HAS_SENTINELS) {
             var sentinels = new RedisSentinelConfiguration("varve", addresses);
             sentinels.setPassword(Steps.SECRET);
             sentinels.setSentinelPassword(Steps.SECRET);

@@ -10,7 +10,8 @@ final class Steps {
 
     static final List<String> PORTS = List.of(System.getenv("PORTS").split(",", -1));
     static final String SECRET = System.getenv("SECRET").isEmpty() ? null : System.getenv("SECRET");
-    static final boolean FAILS_OVER = PORTS.size() > 1;
+    static final boolean HAS_SENTINELS = PORTS.size() > 1;
+    static final boolean FAILS_OVER = !System.getenv("KILLS").equals("0");
 
     interface Step {
         void run(int number) throws Exception;

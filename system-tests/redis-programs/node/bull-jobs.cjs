@@ -2,9 +2,7 @@
 const Queue = require('bull');
 const {address, eachNumber, expect, report, say, works} = require('./scenario.cjs');
 
-// Bull's documentation asks for this setting with Sentinel.
-const redis = address.sentinels ? {...address, maxRetriesPerRequest: null} : address;
-const queue = new Queue('old-numbers', {redis}).on('error', report);
+const queue = new Queue('old-numbers', {redis: address}).on('error', report);
 
 if (works) {
     queue.process(async (job) => {

@@ -1,6 +1,6 @@
 <?php
 
-// Laravel's queue: through phpredis, which is its default, and through Predis for Sentinel.
+// Laravel's queue: through phpredis, which is its default. Only --via sentinel uses Predis, as the guide sets it up.
 
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use Illuminate\Events\Dispatcher;

@@ -15,10 +15,10 @@ require 'Symfony/Component/Messenger/autoload.php';
 require 'Symfony/Component/Messenger/Bridge/Redis/autoload.php';
 require __DIR__ . '/scenario.php';
 
-// This version has no Sentinel. Each new connection goes to any node, as through a load balancer.
+// This version has no Sentinel. Without a proxy, each new connection goes to any node.
 $connect = function () {
     $port = ports()[array_rand(ports())];
-    $options = ['delete_after_ack' => true, 'auth' => secret()];
+    $options = ['auth' => secret()];
     return (new RedisTransportFactory())->createTransport("redis://127.0.0.1:$port", $options, new PhpSerializer());
 };
 

@@ -7,9 +7,8 @@ from scenario import LOGIN, PASSWORD, SENTINELS, URL, WORKS, each_number, expect
 address = ";".join(f"sentinel://{LOGIN}{host}:{port}" for host, port in SENTINELS) if SENTINELS else URL
 app = Celery("jobs", broker=address, backend=address)
 if SENTINELS:
-    # A worker that loses its connection drops its prefetched jobs. By default they return only after an hour.
     app.conf.broker_transport_options = app.conf.result_backend_transport_options = {
-        "master_name": "varve", "sentinel_kwargs": PASSWORD, "visibility_timeout": 10}
+        "master_name": "varve", "sentinel_kwargs": PASSWORD}
 
 
 @app.task(bind=True, name="double")

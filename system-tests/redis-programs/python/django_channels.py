@@ -7,10 +7,10 @@ import traceback
 from channels_redis.core import RedisChannelLayer
 from channels_redis.pubsub import RedisPubSubChannelLayer
 
-from scenario import PASSWORD, SENTINELS, URL, each_number, say
+from scenario import FAILS_OVER, PASSWORD, SENTINELS, URL, each_number, say
 
 # The layer with channels does not connect again after it has lost its server.
-KINDS = [RedisChannelLayer] if SENTINELS else [RedisChannelLayer, RedisPubSubChannelLayer]
+KINDS = [RedisChannelLayer] if FAILS_OVER else [RedisChannelLayer, RedisPubSubChannelLayer]
 
 
 def hosts():

@@ -7,6 +7,7 @@ import traceback
 
 PORTS = [int(port) for port in os.environ["PORTS"].split(",")]
 SENTINELS = [("127.0.0.1", port) for port in PORTS] if len(PORTS) > 1 else None
+FAILS_OVER = os.environ["KILLS"] != "0"
 SECRET = os.environ["SECRET"] or None
 PASSWORD = {"password": SECRET} if SECRET else {}
 LOGIN = f":{SECRET}@" if SECRET else ""
