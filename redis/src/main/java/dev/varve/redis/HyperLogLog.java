@@ -28,7 +28,7 @@ final class HyperLogLog {
     private static final int RANK_BITS = Long.SIZE - INDEX_BITS;
 
     private static final byte[] MAGIC = {'H', 'Y', 'L', 'L'};
-    private static final int HEADER_BYTES = 16;
+    static final int HEADER_BYTES = 16;
     private static final int COUNT_OFFSET = 8;
     private static final byte DENSE = 0;
     private static final byte SPARSE = 1;
@@ -39,7 +39,6 @@ final class HyperLogLog {
 
     private static final int SPARSE_VALUE_MAX = 32;
     private static final int VALUE_RUN_MAX = 4;
-    private static final int SHORT_ZERO_RUN_MAX = 64;
 
     private static final long SEED = 0xadc83b19L;
     private static final long MULTIPLIER = 0xc6a4a7935bd1e995L;
@@ -94,22 +93,14 @@ final class HyperLogLog {
     }
 
     private void mergeSparse(byte[] string) {
-        int index = 0;
-        int next = HEADER_BYTES;
-        while (next < string.length && index < REGISTERS) {
-            int code = string[next++] & 0xff;
-            if (code < 0x40) {
-                index += code + 1;
-            } else if (code < 0x80) {
-                index += next < string.length ? ((code & 0x3f) << 8 | (string[next++] & 0xff)) + 1 : REGISTERS + 1;
-            } else {
-                for (int end = index + (code & 3) + 1; index < end; index++) {
-                    raise(Math.min(index, REGISTERS - 1), ((code >> 2) & 0x1f) + 1);
-                }
+        SparseRuns runs = new SparseRuns(string);
+        while (runs.next()) {
+            for (int index = runs.first; runs.value > 0 && index < Math.min(runs.end, REGISTERS); index++) {
+                raise(index, runs.value);
             }
         }
-        if (index != REGISTERS || next != string.length) {
-            throw new CommandException("INVALIDOBJ Corrupted HLL object detected");
+        if (!runs.wereComplete()) {
+            throw SparseRuns.damaged();
         }
     }
 
@@ -124,8 +115,42 @@ final class HyperLogLog {
     /** Adds an element, and returns whether a register has changed. */
     boolean add(byte[] element) {
         long hash = murmur64a(element);
-        int rank = 1 + Long.numberOfTrailingZeros((hash >>> INDEX_BITS) | 1L << RANK_BITS);
-        return raise((int) hash & (REGISTERS - 1), rank);
+        return raise(index(hash), rank(hash));
+    }
+
+    /** Returns whether a string is sparse, and its runs do not add up to all registers. */
+    static boolean isDamaged(byte[] string) {
+        checkHeader(string);
+        return string[MAGIC.length] == SPARSE && !new SparseRuns(string).skipAll();
+    }
+
+    /**
+     * Adds an element to a damaged string. As in Redis, that works if the runs reach the element's register, and the
+     * string stays sparse. The damage stays too.
+     *
+     * @return the changed string, or null if no register has changed
+     */
+    static byte @Nullable [] addToDamaged(byte[] string, byte[] element) {
+        long hash = murmur64a(element);
+        if (rank(hash) > SPARSE_VALUE_MAX) {
+            throw SparseRuns.damaged();
+        }
+        byte[] changed = new SparseRuns(string).raise(index(hash), rank(hash));
+        if (changed == null) {
+            return null;
+        } else if (changed.length > Math.max(string.length, SPARSE_BYTES_MAX)) {
+            throw SparseRuns.damaged();
+        }
+        changed[HEADER_BYTES - 1] |= (byte) 0x80;
+        return changed;
+    }
+
+    private static int index(long hash) {
+        return (int) hash & (REGISTERS - 1);
+    }
+
+    private static int rank(long hash) {
+        return 1 + Long.numberOfTrailingZeros((hash >>> INDEX_BITS) | 1L << RANK_BITS);
     }
 
     /** Austin Appleby's MurmurHash64A. */
@@ -221,14 +246,7 @@ final class HyperLogLog {
             while (run < runMax && registers[index + run] == value) {
                 run++;
             }
-            if (value > 0) {
-                out.write(0x80 | (value - 1) << 2 | (run - 1));
-            } else if (run > SHORT_ZERO_RUN_MAX) {
-                out.write(0x40 | (run - 1) >> 8);
-                out.write(run - 1);
-            } else {
-                out.write(run - 1);
-            }
+            SparseRuns.write(out, value, run);
             if (value > SPARSE_VALUE_MAX || out.size() > SPARSE_BYTES_MAX) {
                 return null;
             }

@@ -43,6 +43,10 @@ final class HyperLogLogCommands {
 
     private static void pfadd(Call call, ReplyWriter out) {
         StringValue value = StringValue.read(call, 1);
+        if (value.exists() && HyperLogLog.isDamaged(value.bytes())) {
+            out.integer(addToDamaged(call, value) ? 1 : 0);
+            return;
+        }
         HyperLogLog sketch = union(call, value, 2);
         boolean changed = !value.exists();
         for (int i = 2; i < call.size(); i++) {
@@ -53,6 +57,30 @@ final class HyperLogLogCommands {
             value.replace(call, sketch.encode());
         }
         out.integer(changed ? 1 : 0);
+    }
+
+    /** As in Redis, the elements before the one that meets the damage stay added. */
+    private static boolean addToDamaged(Call call, StringValue value) {
+        byte[] string = value.bytes();
+        boolean changed = false;
+        CommandException refusal = null;
+        for (int i = 2; i < call.size() && refusal == null; i++) {
+            call.view().spend(1 + (string.length + call.bytes(i).length) / StringValue.STEP_BYTES);
+            try {
+                byte[] added = HyperLogLog.addToDamaged(string, call.bytes(i));
+                changed |= added != null;
+                string = added == null ? string : added;
+            } catch (CommandException e) {
+                refusal = e;
+            }
+        }
+        if (changed) {
+            value.replace(call, string);
+        }
+        if (refusal != null) {
+            throw refusal;
+        }
+        return changed;
     }
 
     /** Redis stores the count in the string. Varve does not, so that any node can answer. */

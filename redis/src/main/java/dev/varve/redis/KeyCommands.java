@@ -233,19 +233,22 @@ final class KeyCommands {
     }
 
     private static Plan ttl(Arguments arguments) {
-        return time(arguments, (deadline, times) -> rounded(left(deadline, times) / MILLISECOND));
+        return time(arguments, (deadline, times) -> rounded(leftMillis(deadline, times)));
     }
 
     private static Plan pttl(Arguments arguments) {
-        return time(arguments, (deadline, times) -> left(deadline, times) / MILLISECOND);
+        return time(arguments, KeyCommands::leftMillis);
     }
 
-    private static long left(long deadline, Times times) {
-        return Math.max(0, deadline - times.clusterMicros());
+    private static long leftMillis(long deadline, Times times) {
+        return deadline == Expiry.LAST_MILLISECOND
+                ? Long.MAX_VALUE - times.wallMicros() / MILLISECOND
+                : Math.max(0, deadline - times.clusterMicros()) / MILLISECOND;
     }
 
     private static Plan expiretime(Arguments arguments) {
-        return time(arguments, (deadline, times) -> rounded(wallMillis(deadline, times)));
+        // For the last millisecond this sum overflows, as it does in Redis.
+        return time(arguments, (deadline, times) -> (wallMillis(deadline, times) + 500) / 1000);
     }
 
     private static Plan pexpiretime(Arguments arguments) {
@@ -254,6 +257,9 @@ final class KeyCommands {
 
     /** Converts a deadline into a time of the wall clock. */
     private static long wallMillis(long deadline, Times times) {
+        if (deadline == Expiry.LAST_MILLISECOND) {
+            return Long.MAX_VALUE;
+        }
         long ahead = times.wallMicros() - times.clusterMicros();
         return rounded(ahead > 0 && deadline > Long.MAX_VALUE - ahead ? Long.MAX_VALUE : deadline + ahead);
     }

@@ -125,7 +125,10 @@ final class ListCommands {
         if (list == null) {
             throw new CommandException("ERR no such key");
         }
-        long index = index(call, list);
+        long index = index(call.number(2), list);
+        if (index < 0 && list.size() <= Integer.MAX_VALUE) {
+            index = index(call.number(2) << 32 >> 32, list); // Redis 7.2 uses only the lower 32 bits.
+        }
         if (index < 0) {
             throw new CommandException("ERR index out of range");
         }
@@ -135,7 +138,7 @@ final class ListCommands {
 
     private static void lindex(Call call, ReplyWriter out) {
         ElementList list = list(call, 1);
-        long index = list == null ? -1 : index(call, list);
+        long index = list == null ? -1 : index(call.number(2), list);
         if (list == null || index < 0) {
             out.nil();
         } else {
@@ -143,9 +146,8 @@ final class ListCommands {
         }
     }
 
-    /** Returns the index that follows the key, counted from the left; negative if the list has no such element. */
-    private static long index(Call call, ElementList list) {
-        long index = call.number(2);
+    /** Returns an index, counted from the left; negative if the list has no such element. */
+    private static long index(long index, ElementList list) {
         return index >= list.size() ? -1 : index < 0 ? list.size() + index : index;
     }
 

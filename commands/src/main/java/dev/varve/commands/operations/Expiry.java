@@ -14,6 +14,12 @@ public record Expiry(Kind kind, long micros) {
     /** Keeps the deadline. */
     public static final Expiry KEEP = new Expiry(Kind.KEEP, 0);
 
+    /**
+     * A time of the wall clock that is stored as it is. It stands for the last millisecond that 64 bits can count.
+     * Other times that do not fit become {@link Long#MAX_VALUE}.
+     */
+    public static final long LAST_MILLISECOND = Long.MAX_VALUE - 1;
+
     /** The kinds of change. */
     public enum Kind {
         /** The key has no deadline afterwards. */
@@ -55,7 +61,10 @@ public record Expiry(Kind kind, long micros) {
             case IN -> after(times.clusterMicros(), micros);
             case LATER -> after(present, micros);
             // The wall clock may differ from cluster time; only the time that is left counts.
-            case AT -> after(times.clusterMicros(), Math.max(0, micros) - times.wallMicros());
+            case AT ->
+                micros == LAST_MILLISECOND
+                        ? micros
+                        : after(times.clusterMicros(), Math.max(0, micros) - times.wallMicros());
         };
     }
 

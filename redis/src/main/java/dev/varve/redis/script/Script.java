@@ -36,6 +36,7 @@ public final class Script {
     private final boolean noWrites;
     private volatile @Nullable Chunk chunk;
     private volatile long codeBytes;
+    private volatile boolean loaded;
 
     /** @throws CommandException if the first line has wrong flags */
     Script(String name, byte[] text) {
@@ -44,6 +45,15 @@ public final class Script {
         this.text = text;
         this.codeStart = line.length();
         this.noWrites = !line.isEmpty() && forbidsWrites(line);
+    }
+
+    /** Returns whether clients may call the script by its name. One of an aborted transaction is only cached. */
+    public boolean isLoaded() {
+        return loaded;
+    }
+
+    public void markLoaded() {
+        loaded = true;
     }
 
     /** Returns the SHA-1 of a text. */

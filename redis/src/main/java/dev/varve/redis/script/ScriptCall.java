@@ -199,6 +199,9 @@ final class ScriptCall implements EncodedOperation {
         String name = new String(take(in, Script.NAME_LENGTH), StandardCharsets.US_ASCII);
         byte[] text = take(in, in.getInt());
         Script script = (flags & WITH_TEXT) == 0 ? scripts.find(name) : scripts.add(text);
+        if (script != null && (flags & WITH_TEXT) != 0) {
+            script.markLoaded();
+        }
         return new ScriptCall(scripts, name, script, Arguments.decode(in), flags, timeLimitMillis);
     }
 

@@ -140,9 +140,13 @@ public final class Scripts implements EncodedOperation.Decoder {
             script = bySha1 ? find(arguments.text(1)) : load(arguments.bytes(1), mayCompile);
         }
         if (script == null) {
-            throw new CommandException("NOSCRIPT No matching script. Please use EVAL.");
+            throw unknown();
         }
         return script;
+    }
+
+    public static CommandException unknown() {
+        return new CommandException("NOSCRIPT No matching script. Please use EVAL.");
     }
 
     /**
@@ -159,20 +163,20 @@ public final class Scripts implements EncodedOperation.Decoder {
         return Plan.encoded(new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis));
     }
 
-    /**
-     * Plans {@code SCRIPT LOAD}.
-     *
-     * @param mayCompile false to leave even a short text to the read pool
-     */
-    public Plan planLoad(byte[] text, boolean mayCompile) {
-        Script script = load(text, mayCompile);
+    /** Plans the rest of {@code SCRIPT LOAD}, after {@link #load}. */
+    public Plan planLoad(Script script) {
         int flags = ScriptCall.LOAD_ONLY | ScriptCall.READ_ONLY;
         return script.chunk() == null
                 ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis))
                 : Plan.reply(out -> out.bulk(script.name()));
     }
 
-    private Script load(byte[] text, boolean mayCompile) {
+    /**
+     * Returns the script with a text, and caches a new one.
+     *
+     * @param mayCompile false to leave even a short text to the read pool
+     */
+    public Script load(byte[] text, boolean mayCompile) {
         Script script = add(text);
         if (mayCompile && script.chunk() == null && text.length <= AT_ONCE_BYTES_MAX) {
             compile(script, new Meter(UNLIMITED));

@@ -43,6 +43,11 @@ final class ScriptCommands {
         return (connection, arguments) -> {
             RespServer server = connection.server();
             Script script = server.scripts().named(arguments, bySha1, mayCompile);
+            ScriptLoads loads = connection.session().scripts();
+            if (bySha1 && !loads.has(script)) {
+                throw Scripts.unknown();
+            }
+            loads.add(script);
             Plan lock = readOnly || server.keys().hasRedisLevel() ? null : withoutLua(script, arguments);
             return lock != null
                     ? lock
@@ -91,9 +96,11 @@ final class ScriptCommands {
     private static Plan script(RespConnection connection, Arguments arguments, boolean mayCompile) {
         Scripts scripts = connection.server().scripts();
         if (arguments.is(1, "LOAD")) {
-            return scripts.planLoad(arguments.bytes(2), mayCompile);
+            Script script = scripts.load(arguments.bytes(2), mayCompile);
+            connection.session().scripts().add(script);
+            return scripts.planLoad(script);
         } else if (arguments.is(1, "EXISTS")) {
-            return exists(scripts, arguments);
+            return exists(scripts, connection.session().scripts(), arguments);
         } else if (arguments.is(1, "KILL")) {
             throw new CommandException("NOTBUSY No scripts in execution right now.");
         } else if (arguments.is(1, "HELP")) {
@@ -118,10 +125,10 @@ final class ScriptCommands {
         return Plan.reply(ReplyWriter::ok);
     }
 
-    private static Plan exists(Scripts scripts, Arguments arguments) {
+    private static Plan exists(Scripts scripts, ScriptLoads loads, Arguments arguments) {
         List<Boolean> known = new ArrayList<>();
         for (int i = 2; i < arguments.size(); i++) {
-            known.add(scripts.find(arguments.text(i)) != null);
+            known.add(loads.has(scripts.find(arguments.text(i))));
         }
         return Plan.reply(out -> {
             out.array(known.size());

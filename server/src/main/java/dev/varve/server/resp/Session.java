@@ -18,6 +18,7 @@ final class Session {
 
     private final long id;
     private final long openedNanos;
+    private final ScriptLoads scripts = new ScriptLoads();
     private long usedNanos;
     private String lastCommand = "NULL";
     private boolean version3;
@@ -116,6 +117,10 @@ final class Session {
         } else {
             throw new CommandException("ERR Unrecognized option '" + attribute + "'");
         }
+    }
+
+    ScriptLoads scripts() {
+        return scripts;
     }
 
     private static void requirePlain(String text, String message) {

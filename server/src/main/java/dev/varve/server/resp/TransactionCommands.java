@@ -9,6 +9,7 @@ import dev.varve.redis.Database;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;
+import dev.varve.redis.script.Script;
 import dev.varve.redis.script.Scripts;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
@@ -17,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 
 /** The commands that carry out several others as one write. */
 final class TransactionCommands {
@@ -96,19 +98,12 @@ final class TransactionCommands {
             connection.answer(request, ReplyWriter::nilArray);
             return;
         }
-        Database before = connection.database();
-        List<Task> plans = new ArrayList<>();
-        long textBytes = 0;
-        for (CommandQueue.Queued queued : contents.commands()) {
-            textBytes += ScriptCommands.textBytes(queued.command(), queued.arguments());
-            plans.add(plan(connection, queued, textBytes <= Scripts.AT_ONCE_BYTES_MAX));
-        }
         // Without an operation, nobody would check the watched keys.
         List<Operation> checks = watched.keySet().stream()
                 .limit(1)
                 .<Operation>map(Operation.Get::withoutValue)
                 .toList();
-        Task all = watched.isEmpty() ? Task.all(plans) : selecting(connection, before, Task.all(plans));
+        Task all = watched.isEmpty() ? Task.all(plans(connection, contents)) : conditional(connection, contents);
         Task checked = form -> {
             Plan plan = all.plan(form);
             return plan.operations().isEmpty() ? new Plan(checks, plan.reply()) : plan;
@@ -116,10 +111,24 @@ final class TransactionCommands {
         connection.plans().run(request, checked, watched);
     }
 
-    /** Lets the {@code SELECT} of a transaction take effect only if the watched keys are unchanged. */
-    private static Task selecting(RespConnection connection, Database before, Task task) {
+    private static List<Task> plans(RespConnection connection, CommandQueue.Contents contents) {
+        List<Task> plans = new ArrayList<>();
+        long textBytes = 0;
+        for (CommandQueue.Queued queued : contents.commands()) {
+            textBytes += ScriptCommands.textBytes(queued.command(), queued.arguments());
+            plans.add(plan(connection, queued, textBytes <= Scripts.AT_ONCE_BYTES_MAX));
+        }
+        return plans;
+    }
+
+    /** Plans a transaction whose {@code SELECT} and new scripts take effect only if the watched keys are unchanged. */
+    private static Task conditional(RespConnection connection, CommandQueue.Contents contents) {
+        Database before = connection.database();
+        List<Task> plans = new ArrayList<>();
+        Set<Script> scripts = connection.session().scripts().deferring(() -> plans.addAll(plans(connection, contents)));
+        Task task = Task.all(plans);
         Database after = connection.database();
-        if (after.equals(before)) {
+        if (after.equals(before) && scripts.isEmpty()) {
             return task;
         }
         connection.session().select(before);
@@ -128,6 +137,7 @@ final class TransactionCommands {
             Plan plan = task.plan(form);
             return new Plan(plan.operations(), (results, times, out) -> {
                 connection.session().select(after);
+                scripts.forEach(Script::markLoaded);
                 plan.reply().write(results, times, out);
             });
         };

@@ -121,6 +121,29 @@ class CollectionCommandsTest {
         assertThat(call("GET kept").text()).isEqualTo("$3 old");
     }
 
+    /** Each command keeps 1 MB or more, and a write may keep 16 MiB. */
+    @Test
+    void theCommandsOfATransactionFreeTheirMemoryOneAfterTheOther() throws IOException {
+        fill("SADD summed", 10, i -> i + "v".repeat(100_000));
+        call("MULTI");
+        call("INCR summing");
+        for (int i = 0; i < 20; i++) {
+            call("SUNIONSTORE sum summed");
+            call("DEL sum");
+        }
+        assertThat(call("EXEC").elements()).hasSize(41).extracting(Reply::text).containsOnly(":1", ":10");
+    }
+
+    @Test
+    void lsetCutsAnIndexTo32BitsAsRedisDoes() throws IOException {
+        call("RPUSH cut a b c");
+        assertThat(redis.call("LSET", "cut", "9223372036854775807", "z")).isEqualTo("+OK");
+        assertThat(redis.call("LSET", "cut", "4294967297", "y")).isEqualTo("+OK");
+        assertThat(redis.call("LSET", "cut", "4294967299", "x")).isEqualTo("-ERR index out of range");
+        assertThat(redis.call("LINDEX", "cut", "4294967297")).isEqualTo("$-1");
+        assertThat(strings(call("LRANGE cut 0 -1"))).containsExactly("a", "y", "z");
+    }
+
     @Test
     void sortFindsNothingUnderAKeyThatCannotExist() throws IOException {
         redis.call("RPUSH", "odd", "", "k".repeat(100_000));

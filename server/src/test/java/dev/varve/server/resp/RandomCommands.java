@@ -225,14 +225,14 @@ final class RandomCommands {
                 && words.stream().anyMatch(word -> word.length() > 15)) {
             return false;
         }
-        boolean setsLatestTime = words.contains("9223372036854775807")
-                && (words.contains("PXAT") || command.name().equals("pexpireat"));
-        if (setsLatestTime || (words.contains(FAR) && !SECONDS.contains(command.name()))) {
+        if (words.contains(FAR) && !SECONDS.contains(command.name())) {
             return false; // Varve counts microseconds, and shortens times beyond 290,000 years.
         }
+        boolean flushesScripts =
+                command.name().equals("script") && words.stream().anyMatch("FLUSH"::equalsIgnoreCase);
         if (inTransaction
                 && watching
-                && List.of("client", "config", "script", "eval").contains(command.name())) {
+                && (flushesScripts || List.of("client", "config").contains(command.name()))) {
             return false; // They take effect even if a watched key has changed.
         }
         return switch (command.name()) {

@@ -14,7 +14,7 @@ final class RandomHyperLogLogs extends RandomFamily {
             "PFADD k e|PFADD k e e e e e|PFADD k",
             "PFADD k e e|PFCOUNT k|PFCOUNT k k|PFCOUNT k k k",
             "PFCOUNT k|PFMERGE k k|PFMERGE k k k|PFMERGE k|DEL k|GET k|GET k",
-            "SET odd s|PFCOUNT odd|PFCOUNT k odd|PFMERGE k odd|EXPIREAT k 4000000000|EXPIRETIME k");
+            "SET odd s|PFADD odd e e|PFCOUNT odd|PFCOUNT k odd|PFMERGE k odd|EXPIREAT k 4000000000|EXPIRETIME k");
 
     RandomHyperLogLogs(Round round) {
         super(round);
@@ -58,9 +58,8 @@ final class RandomHyperLogLogs extends RandomFamily {
 
     @Override
     boolean isComparable(List<String> words) {
-        // PFADD must not meet a damaged string, which Redis may accept. Redis 7.0 does not check all of it.
-        return (!words.getFirst().equals("SET") || words.contains("odd"))
-                && (!words.getFirst().equals("EXPIREAT") || words.getLast().equals("4000000000"))
+        // Redis 7.0 does not check all of a sparse string.
+        return (!words.getFirst().equals("EXPIREAT") || words.getLast().equals("4000000000"))
                 && !(redis70 && words.contains(SPARSE + "\u007f\u00fe\u0083"));
     }
 

@@ -29,10 +29,12 @@ final class RandomLists extends RandomCollections {
         };
     }
 
-    /** Redis cuts the index of {@code LSET} to 32 bits, and may then change an element. */
+    /** Only from 7.2 on does Redis cut the index of {@code LSET} to 32 bits. */
     @Override
     boolean isComparable(List<String> words) {
-        return !words.getFirst().equals("LSET") || words.stream().noneMatch(word -> word.matches("-?\\d{19}"));
+        return !redis70
+                || !words.getFirst().equals("LSET")
+                || words.stream().noneMatch(word -> word.matches("-?\\d{19}"));
     }
 
     @Override

@@ -43,6 +43,27 @@ class ScriptCommandsTest {
     }
 
     @Test
+    void aTransactionLoadsItsScriptsOnlyIfItRuns() throws Exception {
+        String name = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+                RedisSocket client = connect(server)) {
+            for (boolean aborted : List.of(true, false)) {
+                client.call("WATCH", "k");
+                client.call("SET", aborted ? "k" : "other", "1");
+                client.call("MULTI");
+                client.call("SCRIPT", "EXISTS", name);
+                client.call("EVAL", "return 1", "0");
+                client.call("EVALSHA", name, "0");
+                assertThat(client.callAll(List.of(List.of("EXEC"), List.of("EVALSHA", name, "0"))))
+                        .satisfiesExactly(
+                                exec -> assertThat(exec.text()).isEqualTo(aborted ? "*-1" : "*3"),
+                                call -> assertThat(call.text()).startsWith(aborted ? "-NOSCRIPT" : ":1"));
+                assertThat(client.call("SCRIPT", "EXISTS", name)).isEqualTo(aborted ? "*1 :0" : "*1 :1");
+            }
+        }
+    }
+
+    @Test
     void scriptsAreLoadedCalledAndFlushed() throws Exception {
         try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
                 RedisSocket client = connect(server)) {

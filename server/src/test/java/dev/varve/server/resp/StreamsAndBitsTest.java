@@ -176,7 +176,14 @@ class StreamsAndBitsTest {
                 PFADD damaged a => :1
                 APPEND damaged x => :22
                 PFCOUNT damaged => -INVALIDOBJ Corrupted HLL object detected
-                PFADD damaged b => -INVALIDOBJ Corrupted HLL object detected
+                PFADD damaged a => :0
+                PFADD damaged b => :1
+                PFADD damaged a b => :0
+                PFCOUNT damaged => -INVALIDOBJ Corrupted HLL object detected
+                SETRANGE short 15 x => :16
+                BITFIELD short SET u40 0 310735817729 => *1 :0
+                PFADD short => :0
+                PFADD short b => -INVALIDOBJ Corrupted HLL object detected
                 """);
     }
 
