@@ -10,6 +10,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -159,7 +160,21 @@ final class RunTest {
 
         log.forbidden = (right, key) -> Arrays.equals(key, B);
         assertThat(script(A, new Operation.Get(B)::apply).failure).hasMessage("may not READ");
+
+        log.forbiddenRanges = KeyRange.all()::equals;
+        assertThat(script(A, new Operation.DeleteAll()::apply).failure).hasMessage("may not delete the range");
         assertThat(log.pending()).isZero();
+    }
+
+    @Test
+    void aRunThatDeletesAllKeysWithoutAnnouncingItKeepsItsPlaceInTheOrder() {
+        submit(Commands.put(B, ONE));
+        Answer deleting = script(A, new Operation.DeleteAll()::apply);
+        Answer next = submit(Commands.increment(B, 1));
+
+        nothingIsLeftInFlight();
+        assertThat(deleting.committed).isEqualTo(2);
+        assertThat(next.counters).containsExactly(1);
     }
 
     @Test
