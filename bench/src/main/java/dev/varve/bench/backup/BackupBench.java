@@ -17,6 +17,7 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicLong;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -111,9 +112,7 @@ public final class BackupBench implements Callable<Integer> {
             starter.await(SERVER, () -> starter.answers(url + "/readyz"));
             LimitedCommands commands = new LimitedCommands(processes, varve, url, report, console);
             Copies copies = new Copies(client, commands, report, sizeBytes);
-            try (Progress progress = Progress.start(console, "filling", sizeBytes, " MiB", 1 << 20)) {
-                copies.fill(progress);
-            }
+            fill(copies, commands);
             double restoreSeconds = copies.measure();
             Writers writers = new Writers(client, server, commands, report);
             if (replaySeconds > 0) {
@@ -124,6 +123,22 @@ public final class BackupBench implements Callable<Integer> {
                 writers.measureHolds(seconds);
             }
             commands.run("prune", "backup", "prune", LimitedCommands.REPOSITORY, "--keep", "1s", "--yes");
+        }
+    }
+
+    /** Shows a bar on a terminal, and otherwise a line for each tenth. */
+    private void fill(Copies copies, LimitedCommands commands) {
+        commands.announce("filling");
+        AtomicLong done = new AtomicLong();
+        try (Progress bar = Progress.start(console, "filling", sizeBytes, " MiB", 1 << 20)) {
+            copies.fill(bytes -> {
+                bar.step(bytes);
+                long before = done.getAndAdd(bytes);
+                long tenths = 10 * (before + bytes) / sizeBytes;
+                if (!console.terminal() && tenths > 10 * before / sizeBytes) {
+                    commands.announce("  " + 10 * tenths + " %");
+                }
+            });
         }
     }
 }

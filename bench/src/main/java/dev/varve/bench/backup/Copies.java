@@ -4,7 +4,6 @@ import static dev.varve.bench.backup.LimitedCommands.REPOSITORY;
 
 import dev.varve.bench.harness.Permutation;
 import dev.varve.bench.harness.Records;
-import dev.varve.cli.Progress;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import java.io.IOException;
@@ -40,8 +39,8 @@ final class Copies {
         order = new Permutation(allKeys);
     }
 
-    void fill(Progress progress) {
-        put(0, firstKeys, progress::step);
+    void fill(LongConsumer doneBytes) {
+        put(0, firstKeys, doneBytes);
     }
 
     private void put(long from, long to, LongConsumer doneBytes) {

@@ -25,6 +25,7 @@ record LimitedCommands(Processes processes, String program, String url, BackupRe
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT);
     private static final long COMMAND_SECONDS_MAX = 24 * 60 * 60;
     private static final int SETTLE_SECONDS_MAX = 120;
+    private static final int SAY_SECONDS = 10;
     private static final double IDLE_SHARE = 0.1;
     private static final Pattern HEAP_AFTER_COLLECTION = Pattern.compile("->(\\d+)M\\(");
 
@@ -64,6 +65,13 @@ record LimitedCommands(Processes processes, String program, String url, BackupRe
         void check() {
             if (!process.isAlive()) {
                 throw new Failure(name + " has ended: " + tail());
+            }
+        }
+
+        /** Fails if the archive has a gap, since the command has then done only a part of its work. */
+        void requireNoGap() throws IOException {
+            if (Files.readString(processes.log(fileName(name))).contains("has a gap")) {
+                throw new Failure(name + " has lost entries: " + tail());
             }
         }
 
@@ -122,7 +130,9 @@ record LimitedCommands(Processes processes, String program, String url, BackupRe
     void settle() throws IOException {
         int second = 0;
         while (!report.isDisturbed() && second < SETTLE_SECONDS_MAX && Machine.busyShare() > IDLE_SHARE) {
-            second++;
+            if (++second % SAY_SECONDS == 0) {
+                announce("waiting for the server to end its merges");
+            }
         }
         processes.settle();
     }

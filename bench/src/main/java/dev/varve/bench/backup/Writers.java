@@ -45,7 +45,7 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
         long puts;
         try (LimitedCommands.Running run = commands.start("run", "backup", "run", REPOSITORY, "--interval", "1s")) {
             awaitArchive(run);
-            puts = PutLoad.Interval.of(load(seconds)).count();
+            puts = PutLoad.Interval.of(load("puts for the replay", seconds)).count();
             client.put(last, last);
             awaitArchive(run);
         }
@@ -80,8 +80,7 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
     void measureRates(int seconds) throws IOException {
         int half = Math.ceilDiv(seconds, 2);
         commands.settle();
-        commands.announce("puts without run");
-        List<PutLoad.Interval> without = new ArrayList<>(load(half));
+        List<PutLoad.Interval> without = new ArrayList<>(load("puts without run", half));
         Copies.backUp(commands, "backup after puts");
         PutLoad.Interval with;
         long backups;
@@ -91,12 +90,12 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
                 commands.start("run with backups", "backup", "run", REPOSITORY, "--every", every)) {
             awaitArchive(run);
             backups = backups();
-            with = PutLoad.Interval.of(load(seconds));
+            with = PutLoad.Interval.of(load("puts with run", seconds));
             backups = backups() - backups;
+            run.requireNoGap();
         }
         commands.settle();
-        commands.announce("puts without run");
-        without.addAll(load(half));
+        without.addAll(load("puts without run", half));
         PutLoad.Interval alone = PutLoad.Interval.of(without);
         report.add(BackupReport.WRITERS_RATIO, with.rate() / alone.rate());
         report.note("without run: " + describe(alone));
@@ -128,6 +127,14 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
             throw new Failure("The hold has no id: " + answer);
         }
         client.change("DELETE", HOLDS_PATH + "/" + id.group(1));
+    }
+
+    /** Says how long the load takes, and then its rate. */
+    private List<PutLoad.Interval> load(String name, int seconds) throws IOException {
+        commands.announce(name + ", for " + seconds + " s");
+        List<PutLoad.Interval> load = load(seconds);
+        commands.announce("  " + describe(PutLoad.Interval.of(load)));
+        return load;
     }
 
     private List<PutLoad.Interval> load(int seconds) throws IOException {
