@@ -99,15 +99,15 @@ public final class BackupLog {
         }
 
         private void add(ByteBuffer bytes) {
-            checksum.update(bytes.duplicate());
-            pending.add(bytes);
+            checksum.update(bytes.mark());
+            pending.add(bytes.reset());
         }
 
         /** Moves what was added into a buffer. Returns true if nothing is left. */
         public boolean drain(ByteBuffer out) {
             for (ByteBuffer next = pending.peek(); next != null; next = pending.peek()) {
                 int length = Math.min(next.remaining(), out.remaining());
-                out.put(next.slice(next.position(), length));
+                out.put(out.position(), next, next.position(), length).position(out.position() + length);
                 if (next.position(next.position() + length).hasRemaining()) {
                     return false;
                 }
@@ -117,18 +117,30 @@ public final class BackupLog {
         }
     }
 
-    /** Decodes an answer. Its entries can be trusted only when {@link #next} has returned null. Not thread-safe. */
+    /**
+     * Decodes an answer. Its entries can be trusted only when {@link #next} has returned null. Their frames are slices
+     * of shared arrays, which are never overwritten. Not thread-safe.
+     */
     public static final class Reader {
+
+        /** An array of this size takes many entries. A larger entry gets an array of its own. */
+        private static final int ARRAY_BYTES = 256 << 10;
 
         private final InputStream in;
         private final CRC32C checksum = new CRC32C();
         private final Head head;
+
+        private byte[] array = new byte[0];
+
+        /** The bytes of the array that have arrived. The checksum has all earlier arrays up to their positions. */
+        private ByteBuffer bytes = ByteBuffer.wrap(array);
+
         private boolean complete;
 
-        /** Reads the head. */
+        /** Reads the head. The stream needs no buffer. */
         public Reader(InputStream in) throws IOException {
             this.in = in;
-            ByteBuffer bytes = read(HEAD_BYTES);
+            require(HEAD_BYTES);
             if (bytes.getInt() != MAGIC) {
                 throw new IOException("the answer is not a part of a log");
             }
@@ -147,21 +159,33 @@ public final class BackupLog {
 
         /** Returns the next entry, or null after the last one. */
         public @Nullable Entry next() throws IOException {
-            int type = Byte.toUnsignedInt(read(1).get());
+            require(1);
+            int type = Byte.toUnsignedInt(bytes.get());
             if (type == 0) {
-                complete = read(1).get() != 0;
-                int expected = (int) checksum.getValue();
-                if (read(Integer.BYTES).getInt() != expected) {
-                    throw damaged();
-                }
+                readEnd();
                 return null;
             }
-            ByteBuffer header = read(ENTRY_BYTES);
-            int length = header.getInt(ENTRY_BYTES - Integer.BYTES);
+            require(ENTRY_BYTES);
+            long term = bytes.getLong();
+            long timeMicros = bytes.getLong();
+            long firstRevision = bytes.getLong();
+            int length = bytes.getInt();
             if (length < 0 || length > FRAMES_BYTES_MAX) {
                 throw damaged();
             }
-            return new Entry(type, header.getLong(), header.getLong(), header.getLong(), read(length));
+            require(length);
+            ByteBuffer frames = bytes.slice(bytes.position(), length).order(ByteOrder.LITTLE_ENDIAN);
+            bytes.position(bytes.position() + length);
+            return new Entry(type, term, timeMicros, firstRevision, frames);
+        }
+
+        private void readEnd() throws IOException {
+            require(1 + Integer.BYTES);
+            complete = bytes.get() != 0;
+            checksum.update(array, 0, bytes.position());
+            if (bytes.getInt() != (int) checksum.getValue()) {
+                throw damaged();
+            }
         }
 
         /** See {@link Writer#end}. Known after the last entry. */
@@ -173,13 +197,28 @@ public final class BackupLog {
             return new IOException("the answer was damaged in transit");
         }
 
-        private ByteBuffer read(int length) throws IOException {
-            byte[] bytes = new byte[length];
-            if (in.readNBytes(bytes, 0, length) < length) {
-                throw new EOFException("the answer ends early");
+        private void require(int length) throws IOException {
+            if (bytes.remaining() < length) {
+                receive(length);
             }
-            checksum.update(bytes);
-            return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+        }
+
+        /** Reads until this many bytes follow the position. */
+        private void receive(int length) throws IOException {
+            if (bytes.capacity() - bytes.position() < length) {
+                checksum.update(array, 0, bytes.position());
+                ByteBuffer rest = bytes;
+                array = new byte[Math.max(ARRAY_BYTES, length)];
+                bytes = ByteBuffer.wrap(array).order(ByteOrder.LITTLE_ENDIAN);
+                bytes.put(rest).flip();
+            }
+            while (bytes.remaining() < length) {
+                int read = in.read(array, bytes.limit(), bytes.capacity() - bytes.limit());
+                if (read < 0) {
+                    throw new EOFException("the answer ends early");
+                }
+                bytes.limit(bytes.limit() + read);
+            }
         }
     }
 }

@@ -293,6 +293,16 @@ class BackupRoutesTest {
         await(() -> server.store().state().log().firstIndex() > 2);
 
         assertRefused(send("GET /v1/backup/log?from=1"), 410, "compacted");
+
+        // The archive continues at its next backup, whose entries must stay.
+        Log log = server.store().state().log();
+        long refusedAt = log.lastIndex();
+        for (int i = 0; i < 80; i++) {
+            server.store().put(new byte[1], new byte[1 << 20], Durability.ACCEPTED);
+        }
+        server.store().flush();
+        log.retention().truncate(log, log.lastIndex() - 1);
+        assertThat(log(refusedAt).next()).isNotNull();
     }
 
     @Test

@@ -297,6 +297,9 @@ class LauncherTest {
     @Test
     void backupsAndRestoresHaveTheSameHeapOnEveryMachine() throws Exception {
         assertThat(launch(Map.of(), "backup", "run")).contains("-Xmx320m");
+        assertThat(launch(Map.of(), "backup", "run", "repository"))
+                .contains("-Xmx320m", "-XX:+UseSerialGC")
+                .doesNotContain("-XX:TieredStopAtLevel=1");
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xmx128m"), "restore"))
                 .containsSubsequence("-Xmx320m", "-Xmx128m");
     }

@@ -62,6 +62,8 @@ public final class BackupRun {
     private final Job backingUp;
     private final Job pruning;
     private final Job reporting;
+    private final Loop archiveLoop = new Loop("varve-backup-log", this::archive);
+    private final Loop reportLoop = new Loop("varve-backup-status", this::report);
 
     /** Null until the repository exists and is open. */
     private volatile @Nullable Opened opened;
@@ -98,13 +100,11 @@ public final class BackupRun {
         this.reporting = new Job("Reporting the status", context);
     }
 
-    /** Runs until the thread is interrupted, and then throws {@link InterruptedIOException}. */
+    /** Runs until the thread is interrupted, and then throws {@link InterruptedIOException}. Called once. */
     public void run() throws IOException {
-        List<Loop> loops = new ArrayList<>();
+        archive(); // Before any backup, so that it can find a gap or a refusal.
+        List<Loop> loops = List.of(archiveLoop, reportLoop);
         try {
-            archive(); // Before any backup, so that it can find a gap or a refusal.
-            loops.add(new Loop("varve-backup-log", this::archive));
-            loops.add(new Loop("varve-backup-status", this::report));
             loops.forEach(Loop::start);
             while (true) {
                 maintain();
@@ -245,6 +245,8 @@ public final class BackupRun {
         held = true;
         open();
         Objects.requireNonNull(opened).archiver().begin(backup);
+        // A single server keeps its log only once it is asked for it. A busy one would drop it within an interval.
+        archiveLoop.wake();
     }
 
     private void prune(Opened open, Duration keep) throws IOException {
@@ -274,6 +276,7 @@ public final class BackupRun {
         boolean anchored = position != null && catalog.periods().stream().anyMatch(period -> reaches(period, position));
         survey = new Survey(StatusReport.of(catalog), position != null && anchored ? position.timeline() : null);
         surveyDue = false;
+        reportLoop.wake();
     }
 
     private static boolean reaches(Period period, LogArchiver.Position position) {

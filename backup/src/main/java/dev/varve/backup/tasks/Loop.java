@@ -7,7 +7,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** A thread that repeats a step. Its owner calls {@link #check}, so that the thread cannot die unnoticed. */
+/**
+ * A thread that repeats a step, at lower CPU priority than a server on the same machine. Its owner calls
+ * {@link #check}, so that the thread cannot die unnoticed.
+ */
 final class Loop {
 
     @FunctionalInterface
@@ -23,18 +26,22 @@ final class Loop {
 
     Loop(String name, Step step) {
         this.step = step;
-        this.thread = new OwnedThread(name, this::repeat);
+        this.thread = OwnedThread.patient(name, this::repeat);
     }
 
     void start() {
         thread.start();
     }
 
+    /** Ends the current or the next wait between two steps. */
+    void wake() {
+        thread.wake();
+    }
+
     private void repeat() {
         try {
-            Duration wait = Duration.ZERO;
-            while (thread.pause(TimeUnit.NANOSECONDS.convert(wait))) {
-                wait = step.run();
+            while (!thread.isStopping()) {
+                thread.await(TimeUnit.NANOSECONDS.convert(step.run()));
             }
         } catch (IOException | RuntimeException | Error e) {
             failure = e;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.Marker;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.Moment;
@@ -23,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
@@ -274,6 +276,39 @@ class BackupRunTest {
             thread.interrupt();
         }
         assertThat(ended.get(2, TimeUnit.MINUTES)).isInstanceOf(InterruptedIOException.class);
+        scene.assertRestoresLatest();
+    }
+
+    /** A single server keeps its log only once it is asked for it. */
+    @Test
+    void aNewTimelineIsArchivedAndReportedWithoutWaitingForTheInterval() throws Exception {
+        CountDownLatch archived = new CountDownLatch(1);
+        Repository watched = scene.repository.watchedBy(call -> {
+            if (call.startsWith("put " + Marker.OBJECT)) { // After the hold, and before the timeline begins.
+                scene.server.write(3);
+            } else if (call.startsWith("done log/")) {
+                archived.countDown();
+            }
+        });
+        BackupRun run = new BackupRun(
+                scene.destination(watched),
+                List.of(scene.node),
+                new BackupRun.Schedule(Duration.ofDays(1), Duration.ofDays(1), null),
+                Scene.WORK,
+                scene.context(Pause.REAL));
+        Thread thread = Thread.ofPlatform().daemon().start(() -> {
+            var _ = catchThrowable(run::run);
+        });
+        try {
+            assertThat(archived.await(2, TimeUnit.MINUTES)).isTrue();
+            for (int tries = 0; scene.node.status == null; tries++) {
+                assertThat(tries).isLessThan(12_000);
+                Thread.sleep(10);
+            }
+        } finally {
+            thread.interrupt();
+            thread.join();
+        }
         scene.assertRestoresLatest();
     }
 

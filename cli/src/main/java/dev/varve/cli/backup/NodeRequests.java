@@ -20,6 +20,8 @@ import dev.varve.protocol.UnexpectedAnswerException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +32,12 @@ final class NodeRequests implements AutoCloseable {
 
     private static final ClientOptions ONCE = ClientOptions.defaults().withRetryFor(Duration.ZERO);
 
+    /** Short, since Ctrl-C waits for a bulk read. After a timeout the download continues with a new request. */
+    private static final Duration FILE_TIMEOUT = Duration.ofSeconds(5);
+
     private final ConnectionOptions connection;
     private final String url;
+    private final BulkRequests bulk;
 
     @GuardedBy("this")
     private VarveClient client;
@@ -43,6 +49,7 @@ final class NodeRequests implements AutoCloseable {
     NodeRequests(ConnectionOptions connection, String url) {
         this.connection = connection;
         this.url = url;
+        this.bulk = new BulkRequests(url, connection.tls());
         this.secret = connection.secret();
         this.client = connection.connect(url, ONCE);
     }
@@ -72,16 +79,31 @@ final class NodeRequests implements AutoCloseable {
         }
     }
 
+    /** Requests a file. */
+    InputStream readFile(String target, boolean large) throws IOException {
+        return download(target, large, Collections.min(List.of(connection.timeout(), FILE_TIMEOUT)));
+    }
+
     /** Requests entries. Damaged entries count as gone: no later request gets them, but a new backup passes them. */
-    InputStream readLog(String target) throws IOException {
+    InputStream readLog(String target, boolean large) throws IOException {
         try {
-            return send(sender -> sender.download(target));
+            return download(target, large, connection.timeout());
         } catch (UnavailableException e) {
             if (e.getCause() instanceof RefusedException refusal && is(refusal, ErrorCode.CORRUPTION)) {
                 throw new LogGoneException(url + ": " + refusal.getMessage());
             }
             throw e;
         }
+    }
+
+    private InputStream download(String target, boolean large, Duration bulkTimeout) throws IOException {
+        InputStream body = large ? bulk.open(target, secret(), bulkTimeout) : null;
+        return body != null ? body : send(sender -> sender.download(target));
+    }
+
+    /** Returns the secret of the client, also if somebody has typed it. */
+    private synchronized @Nullable String secret() {
+        return secret != null ? secret : connection.secret();
     }
 
     private synchronized VarveClient client() {

@@ -27,7 +27,6 @@ import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.manifest.ManifestState;
-import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -39,6 +38,7 @@ import java.util.Base64;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** One running server or node, reached over HTTP. It sends each request once; the caller repeats it. Thread-safe. */
 public final class NodeSource implements BackupSource {
@@ -46,9 +46,15 @@ public final class NodeSource implements BackupSource {
     /** A leader that cannot confirm its leadership within this time has probably been replaced. */
     private static final Duration LOG_TIMEOUT = Duration.ofSeconds(5);
 
+    /** A download of this size is worth a connection of its own. */
+    private static final long LARGE_BYTES = 1 << 20;
+
     private final NodeRequests node;
     private final String holdTarget;
     private final String logTimeout;
+
+    /** True if the last request for the log got only a part of it. */
+    private final AtomicBoolean hasMoreLog = new AtomicBoolean();
 
     private NodeSource(NodeRequests node, Duration timeout, boolean stale, long bytesPerSecond) {
         this.node = node;
@@ -144,9 +150,11 @@ public final class NodeSource implements BackupSource {
     @Override
     public LogAnswer log(long afterIndex) throws IOException {
         String target = Routes.BACKUP_LOG + "?" + QueryParameters.FROM + "=" + afterIndex + logTimeout;
-        InputStream body = node.readLog(target);
+        InputStream body = node.readLog(target, hasMoreLog.getAndSet(false));
         try (body) {
-            return answer(new BackupLog.Reader(new BufferedInputStream(body, 64 << 10)));
+            LogAnswer answer = answer(new BackupLog.Reader(body));
+            hasMoreLog.set(!answer.complete());
+            return answer;
         } catch (UnsupportedVersionException e) {
             throw new BackupException(String.valueOf(e.getMessage()), e);
         } catch (IOException e) {
@@ -202,8 +210,9 @@ public final class NodeSource implements BackupSource {
 
         @Override
         public InputStream read(BackupFile file, long offset) throws IOException {
-            return node.send(client ->
-                    client.download(target + "/" + file.name() + "?" + QueryParameters.OFFSET + "=" + offset));
+            return node.readFile(
+                    target + "/" + file.name() + "?" + QueryParameters.OFFSET + "=" + offset,
+                    file.sizeBytes() - offset >= LARGE_BYTES);
         }
 
         @Override

@@ -21,6 +21,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.protocol.NewSecret;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.Durability;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -28,7 +29,10 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -84,6 +88,39 @@ class NodeSourceTest {
             server.store().state().log().truncatePrefix(3);
             assertThatThrownBy(() -> node.log(1)).isInstanceOf(LogGoneException.class);
             assertThat(node.log(3).entries()).isEmpty();
+        }
+    }
+
+    @Test
+    void largeFilesAndLongLogsArriveAndTheirRefusalsAreExplained() throws IOException {
+        try (VarveServer server = start();
+                BackupSource node = source(Map.of("VARVE_URL", url(server.httpAddress())))) {
+            for (int i = 0; i < 10; i++) {
+                server.store().put(new byte[] {(byte) i}, new byte[1 << 20], Durability.ACCEPTED);
+            }
+            LogAnswer first = node.log(1);
+            assertThat(first.complete()).isFalse();
+            long last = first.entries().getLast().index();
+            assertThat(node.log(last).entries())
+                    .isNotEmpty()
+                    .isEqualTo(new StoreSource(server.store()).log(last).entries());
+
+            assertThat(node.log(1).complete()).isFalse();
+            Hold hold = node.hold();
+            BackupFile file = Collections.max(hold.files(), Comparator.comparingLong(BackupFile::sizeBytes));
+            assertThat(file.sizeBytes()).isGreaterThan(2 << 20);
+            try (Stream<Path> holds = Files.list(directory.resolve("data/held"));
+                    InputStream expected = Files.newInputStream(
+                            holds.findFirst().orElseThrow().resolve(file.name().toString()));
+                    InputStream rest = hold.read(file, 77)) {
+                expected.skipNBytes(77);
+                assertThat(Arrays.mismatch(rest.readAllBytes(), expected.readAllBytes()))
+                        .isEqualTo(-1);
+            }
+            hold.close();
+            assertThatThrownBy(() -> hold.read(file, 0)).isInstanceOf(HoldEndedException.class);
+            server.store().state().log().truncatePrefix(5);
+            assertThatThrownBy(() -> node.log(1)).isInstanceOf(LogGoneException.class);
         }
     }
 

@@ -43,16 +43,23 @@ final class ArchiveLog {
             long index = Math.min(from, entries.lastIndex());
             DurableEntries.Mark mark = entries.mark(index);
             if (mark == null || (index < entries.lastIndex() && entries.sizeBytes(index + 1) < 0)) {
+                if (neededIndex() == Long.MAX_VALUE) { // The archive will continue at a new backup.
+                    keepFrom(entries.lastIndex(), state);
+                }
                 throw compacted(index);
             }
-            last = new Position(index, ticker.nanos());
-            state.log().retention().add(neededIndex);
+            keepFrom(index, state);
             BackupLog.Head head = new BackupLog.Head(
                     store.incarnation(), wallMicros, wallMicros + aheadMicros, index, mark.term(), mark.timeMicros());
             return new LogBody(entries, head, store.revision());
         } catch (IOException e) {
             throw Failures.of("cannot read the log", e);
         }
+    }
+
+    private void keepFrom(long index, StateMachine state) {
+        last = new Position(index, ticker.nanos());
+        state.log().retention().add(neededIndex);
     }
 
     private long neededIndex() {

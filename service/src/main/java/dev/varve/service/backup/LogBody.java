@@ -2,6 +2,7 @@ package dev.varve.service.backup;
 
 import dev.varve.protocol.BackupLog;
 import dev.varve.storage.engine.DurableEntries;
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -65,14 +66,14 @@ final class LogBody implements BackupBody {
             end();
             return;
         }
-        int bytes = entries.sizeBytes(index);
+        LogEntry entry = entries.entry(index, granted ? Integer.MAX_VALUE : SMALL_BYTES_MAX);
+        int bytes = entry == null
+                ? entries.sizeBytes(index)
+                : RecordHeader.BYTES + entry.payload().limit();
         memoryBytes = bytes > SMALL_BYTES_MAX ? 2L * bytes : 0;
-        if (memoryBytes > 0 && !granted) {
+        if (entry == null && memoryBytes > 0) {
             awaitsMemory = true;
-            return;
-        }
-        LogEntry entry = entries.entry(index);
-        if (entry != null) {
+        } else if (entry != null) {
             writer.add(new BackupLog.Entry(
                     entry.type().code(), entry.term(), entry.timeMicros(), entry.firstRevision(), entry.payload()));
             sentBytes += bytes;

@@ -70,10 +70,24 @@ public final class DurableEntries {
      * accesses to the file.
      */
     public @Nullable LogEntry entry(long index) throws IOException {
-        return reading(index, () -> scanner.entry(scanner.move(index, lastIndex)));
+        return entry(index, Integer.MAX_VALUE);
     }
 
-    private <T> @Nullable T reading(long index, Applier.Action<T> step) throws IOException {
+    /** Like {@link #entry(long)}, but also returns null if the entry's record is larger than a limit. */
+    public @Nullable LogEntry entry(long index, int maxBytes) throws IOException {
+        return reading(index, () -> {
+            RecordHeader header = scanner.move(index, lastIndex);
+            return header.length() > maxBytes ? null : scanner.entry(header);
+        });
+    }
+
+    @FunctionalInterface
+    private interface Step<T> {
+        @Nullable
+        T run() throws IOException;
+    }
+
+    private <T> @Nullable T reading(long index, Step<T> step) throws IOException {
         if (index > lastIndex) {
             throw new IllegalArgumentException("entry " + index + " follows the last durable entry, " + lastIndex);
         }
