@@ -7,6 +7,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -308,6 +309,30 @@ class LauncherTest {
     @Test
     void theJvmDoesNotUseTheSignalThatJRaftTakes() throws Exception {
         assertThat(launch(Map.of(), "server")).endsWith("signal 50");
+    }
+
+    /** The JVM passes over a cache that was made with another boot class path. */
+    @Test
+    void everyCacheIsMadeAndUsedWithPicocliOnTheBootClassPath() throws Exception {
+        beUnbuilt();
+        Files.writeString(
+                directory.resolve("maven/bin/mvn"),
+                "touch cli/target/quick/dist/lib/picocli-4.jar\n",
+                StandardOpenOption.APPEND);
+        Path seen = directory.resolve("seen");
+        Files.writeString(directory.resolve("jdk/bin/java"), """
+            #!/bin/sh
+            for argument; do
+                case $argument in -XX:AOTCacheOutput=*) touch "${argument#*=}" ;; esac
+            done
+            echo "$*" >>'""" + seen + "'\n");
+
+        launch(Map.of("MAVEN_HOME", directory.resolve("maven").toString()), "get", "key");
+
+        assertThat(Files.readAllLines(seen))
+                .filteredOn(line -> line.contains("-XX:AOTCache"))
+                .anyMatch(line -> line.endsWith(" get key"))
+                .allMatch(line -> line.matches(".* -Xbootclasspath/a:[^:]*/lib/picocli-4.jar .*"));
     }
 
     /** Installed programs have no JDK and no sources, and a link to the launcher stands on the PATH. */
