@@ -149,7 +149,7 @@ final class Clients {
                 + (connection.queue().isOpen() ? "x" : "");
         return "id=" + session.id() + " addr=" + property(connection, "addr") + " laddr="
                 + property(connection, "laddr")
-                + " fd=-1 name=" + session.name() + " age=" + session.ageSeconds(now) + " idle="
+                + " fd=-1 name=" + Session.listed(session.name()) + " age=" + session.ageSeconds(now) + " idle="
                 + session.idleSeconds(now)
                 + " flags=" + (flags.isEmpty() ? "N" : flags) + " db="
                 + session.database().number()

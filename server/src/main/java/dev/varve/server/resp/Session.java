@@ -111,9 +111,9 @@ final class Session {
         requirePlain(
                 value, attribute.toLowerCase(Locale.ROOT) + " cannot contain spaces, newlines or special characters.");
         if (attribute.equalsIgnoreCase("LIB-NAME")) {
-            libraryName = value;
+            libraryName = listed(value);
         } else if (attribute.equalsIgnoreCase("LIB-VER")) {
-            libraryVersion = value;
+            libraryVersion = listed(value);
         } else {
             throw new CommandException("ERR Unrecognized option '" + attribute + "'");
         }
@@ -123,8 +123,14 @@ final class Session {
         return scripts;
     }
 
+    /** Returns what lists of clients show of a text. As in Redis, that ends at a zero byte, and only it is checked. */
+    static String listed(String text) {
+        int zero = text.indexOf(0);
+        return zero < 0 ? text : text.substring(0, zero);
+    }
+
     private static void requirePlain(String text, String message) {
-        if (!text.chars().allMatch(character -> character >= '!' && character <= '~')) {
+        if (!listed(text).chars().allMatch(character -> character >= '!' && character <= '~')) {
             throw new CommandException("ERR " + message);
         }
     }

@@ -22,7 +22,7 @@ class ClientsTest extends WaitingFixture {
         RedisSocket worker = connect();
         RedisSocket subscriber = connect();
         String id = id(worker);
-        call(worker, "CLIENT SETNAME worker");
+        call(worker, "CLIENT SETNAME worker\0\nhidden"); // Lists end a name at a zero byte.
         call(worker, "SELECT 3");
         send(worker, "BLPOP jobs 0");
         call(subscriber, "SUBSCRIBE a");
