@@ -32,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -118,6 +119,30 @@ class HotKeysTest {
             long before = hits(store);
             assertThat(store.get(KEY)).containsExactly(4);
             assertThat(hits(store)).isEqualTo(before);
+        }
+    }
+
+    /** The cache has room for the keys or for their blocks, but not for both. */
+    @Test
+    void hotKeysTakeThePlaceOfTheirBlocks() {
+        int keys = 2_400;
+        StoreOptions options = StoreOptions.defaults().withCacheBytes(1 << 20);
+        try (Store store = Store.open(CheckedStore.DIRECTORY, options, machine.environment())) {
+            WriteBatch batch = new WriteBatch();
+            for (int i = 0; i < keys; i++) {
+                batch.put(bytes("key:" + i), filled(256, i));
+            }
+            store.write(batch, Durability.LEADER);
+            store.compact();
+            RandomGenerator random = Seeds.random(1);
+            long before = 0;
+            for (int round = 0; round < 8; round++) {
+                before = hits(store);
+                for (int i = 0; i < keys; i++) {
+                    assertThat(store.get(bytes("key:" + random.nextInt(keys)))).hasSize(256);
+                }
+            }
+            assertThat(hits(store) - before).isGreaterThan(keys * 9L / 10);
         }
     }
 

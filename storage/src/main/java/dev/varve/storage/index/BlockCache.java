@@ -65,6 +65,9 @@ public final class BlockCache {
     private static final int MAX_HITS = 3;
     private static final int PROMOTED_FROM = 2;
 
+    /** The hits of a block whose uses have all been {@linkplain #discount discounted}. */
+    private static final int UNUSED = -1;
+
     /**
      * Upper limit of a search in a chain. A chain can only seem longer while it changes; then the block counts as
      * missing.
@@ -207,6 +210,22 @@ public final class BlockCache {
         int count = counts[frame];
         if (count < MAX_HITS) {
             counts[frame] = (byte) (count + 1);
+        }
+    }
+
+    /**
+     * Takes back the last use of a block. A block without other uses then passes through the small queue, and leaves no
+     * ghost.
+     */
+    void discount(long file, long offset) {
+        int frame = (int) INTS.getAcquire(heads, slot(hash(file, offset))) - 1;
+        for (int i = 0; frame >= 0 && i < MAX_CHAIN; i++) {
+            int at = FIELDS * frame;
+            if (frames[at + FILE] == file && frames[at + OFFSET] == offset) {
+                counts[frame] = (byte) Math.max(UNUSED, counts[frame] - 1);
+                return;
+            }
+            frame = (int) (long) LONGS.getOpaque(frames, at + NEXT);
         }
     }
 
@@ -388,6 +407,9 @@ public final class BlockCache {
         while (true) {
             if (small.size() > available / SMALL_DIVISOR || main.size() == 0) {
                 int frame = small.take();
+                if (counts[frame] == UNUSED) {
+                    return dropped(frame);
+                }
                 if (counts[frame] < PROMOTED_FROM) {
                     int at = FIELDS * frame;
                     leaveGhost(hash(frames[at + FILE], frames[at + OFFSET]));
@@ -397,7 +419,7 @@ public final class BlockCache {
                 main.add(frame);
             } else {
                 int frame = main.take();
-                if (counts[frame] == 0) {
+                if (counts[frame] <= 0) {
                     return dropped(frame);
                 }
                 counts[frame]--;

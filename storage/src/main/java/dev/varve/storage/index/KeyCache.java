@@ -41,6 +41,9 @@ public final class KeyCache {
     /** Upper limit of {@link #pressure}. */
     private static final int PRESSURE_MAX = 1 << 12;
 
+    /** From this length of an inline value on, a page holds nearly as many keys as a block. */
+    private static final int DENSE_VALUE_BYTES = 64;
+
     private static final int PAGE_BYTES = BlockCache.FRAME_BYTES;
 
     private final BlockCache blocks;
@@ -215,6 +218,18 @@ public final class KeyCache {
         synchronized (blocks) {
             add(indexKey, hash, entry, bytes, revision, version);
         }
+    }
+
+    /**
+     * True if a lookup of this entry should not keep its block in the cache. Otherwise the blocks of hot keys would get
+     * as many hits as pages do, and never make room for them. Smaller entries are much denser in blocks, so their
+     * blocks compete with pages.
+     */
+    static boolean replacesBlock(byte[] indexKey, IndexEntry entry) {
+        return entry.kind() == EntryKind.INLINE
+                && entry.valueLength() >= DENSE_VALUE_BYTES
+                && entry.valueLength() <= KeyRecord.VALUE_BYTES_MAX
+                && indexKey.length <= KeyRecord.KEY_BYTES_MAX;
     }
 
     /** A key that is read often is soon in the sample. Most keys that are read once cost nothing. */

@@ -311,6 +311,9 @@ public final class TableReader implements Closeable {
                     entry = EntryCodec.get(access.payload(), table.segmentNumbers());
                 }
                 if (access.holds()) {
+                    if (entry != null && KeyCache.replacesBlock(indexKey, entry)) {
+                        cache.discount(name.id(), offset);
+                    }
                     return entry != null || found ? entry : findBehind(table, indexKey, maxRevision, resident);
                 }
             } catch (IllegalArgumentException | IndexOutOfBoundsException | BufferUnderflowException e) {
