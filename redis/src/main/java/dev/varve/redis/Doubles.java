@@ -13,6 +13,9 @@ public final class Doubles {
     /** Bounds the time to parse a number. The exact text of a double has fewer than 1,100 characters. */
     private static final int CHARACTERS_MAX = 5 << 10;
 
+    /** A decimal of this length is neither too large nor too small for a double. */
+    private static final int SHORT_CHARACTERS_MAX = 30;
+
     /** Whole numbers up to this size are written without an exponent. */
     private static final double WHOLE_MAX = 0x1p62;
 
@@ -33,8 +36,23 @@ public final class Doubles {
         Long whole = Numbers.parse(text);
         if (whole != null) {
             return whole.doubleValue();
+        } else if (isShortDecimal(text)) {
+            return Double.valueOf(new String(text, StandardCharsets.ISO_8859_1));
         }
         return text.length > CHARACTERS_MAX ? null : parse(new String(text, StandardCharsets.ISO_8859_1), true);
+    }
+
+    /** Returns whether a text has only a few digits and at most one point between them, as most scores do. */
+    private static boolean isShortDecimal(byte[] text) {
+        boolean hasPoint = false;
+        for (int i = 0; i < text.length; i++) {
+            if (text[i] == '.' && !hasPoint && i > 0) {
+                hasPoint = true;
+            } else if (text[i] < '0' || text[i] > '9') {
+                return false;
+            }
+        }
+        return text.length > 0 && text.length <= SHORT_CHARACTERS_MAX;
     }
 
     /**

@@ -74,7 +74,8 @@ public record Plan(List<Operation> operations, Reply reply, boolean crossesDatab
     void run(KeyView view, ReplyWriter out) {
         List<Result> results = new ArrayList<>(operations.size());
         Result failed = null;
-        for (Operation operation : operations) {
+        for (int i = 0; i < operations.size(); i++) {
+            Operation operation = operations.get(i);
             Result result = failed == null || operation.onlyReads() ? operation.apply(view) : failed;
             failed = result.failure() == null ? failed : result;
             results.add(result);
@@ -111,8 +112,8 @@ public record Plan(List<Operation> operations, Reply reply, boolean crossesDatab
 
     /** Returns whether the command changes nothing, so that any node can carry it out. */
     public boolean onlyReads() {
-        for (Operation operation : operations) {
-            if (!operation.onlyReads()) {
+        for (int i = 0; i < operations.size(); i++) {
+            if (!operations.get(i).onlyReads()) {
                 return false;
             }
         }

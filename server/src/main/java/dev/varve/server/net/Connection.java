@@ -162,6 +162,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return unanswered.isEmpty();
     }
 
+    /** The number of requests whose answers are still to be encoded. */
+    protected final int unansweredCount() {
+        return unanswered.size();
+    }
+
     final Iterable<PendingAnswer> unanswered() {
         return unanswered;
     }

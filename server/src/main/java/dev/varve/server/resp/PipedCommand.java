@@ -49,6 +49,7 @@ class PipedCommand extends RespConnection.Reply {
     /** Null if a watched key has changed. */
     private @Nullable List<Result> results;
 
+    private int valueBytes;
     private @Nullable Times times;
 
     PipedCommand(
@@ -73,10 +74,22 @@ class PipedCommand extends RespConnection.Reply {
         this.alone = !watched.isEmpty();
     }
 
-    /** Takes the results of the operations, or null if a watched key has changed. */
-    final void succeed(@Nullable List<Result> found) {
-        results = found;
+    /**
+     * Takes its part of the results of a pipeline, and returns the end of that part.
+     *
+     * @param all null if a watched key has changed
+     */
+    final int succeed(@Nullable List<Result> all, int begin) {
+        int end = begin + submitted.operations().size();
+        if (all != null) {
+            results = end == begin + 1 ? List.of(all.get(begin)) : all.subList(begin, end);
+            for (int i = begin; i < end; i++) {
+                byte[] value = all.get(i).value();
+                valueBytes += value == null || value.length == 0 ? 0 : VALUE_HEAD_BYTES + value.length;
+            }
+        }
         end(null);
+        return end;
     }
 
     /** @param problem null if the command has succeeded */
@@ -91,12 +104,7 @@ class PipedCommand extends RespConnection.Reply {
 
     @Override
     final int valueBytes() {
-        int bytes = 0;
-        for (Result result : results == null ? List.<Result>of() : results) {
-            byte[] value = result.value();
-            bytes += value == null || value.length == 0 ? 0 : VALUE_HEAD_BYTES + value.length;
-        }
-        return bytes;
+        return valueBytes;
     }
 
     @Override

@@ -140,9 +140,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         close();
         int begin = 0;
         for (PipedCommand command : commands) {
-            int end = begin + command.submitted.operations().size();
-            command.succeed(results == null || !isShared() ? results : results.subList(begin, end));
-            begin = end;
+            begin = command.succeed(results, begin);
         }
         connection.plans().answered(true);
     }

@@ -335,10 +335,15 @@ final class RespConnection extends Connection {
             out = null;
         }
         if (out == null) {
-            out = channel().alloc().buffer(expectedBytes);
+            out = channel().alloc().buffer(roomForMore(expectedBytes));
             gathered = out;
         }
         return new RespWriter(out, version3);
+    }
+
+    /** The replies to a pipeline mostly have similar sizes, and a buffer that grows is copied. */
+    private int roomForMore(int expectedBytes) {
+        return (int) Math.max(expectedBytes, Math.min(GATHERED_BYTES_MAX, (1L + unansweredCount()) * expectedBytes));
     }
 
     /** Passes a large reply to the channel at once, which then counts it as unsent. */

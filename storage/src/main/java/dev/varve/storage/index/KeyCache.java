@@ -170,6 +170,8 @@ public final class KeyCache {
     /**
      * Loads the buckets and records of some keys into the processor's cache. No load depends on that of another key, so
      * they wait for memory together.
+     *
+     * @param hashes those of the keys; the array is overwritten
      */
     public void prefetch(long[] hashes, int count) {
         if (!used) {
@@ -179,13 +181,16 @@ public final class KeyCache {
         for (int i = 0; i < count; i++) {
             sum += buckets.get(buckets.bucket(hashes[i]));
         }
+        int found = 0;
         for (int i = 0; i < count; i++) {
             long slot = buckets.find(buckets.bucket(hashes[i]), hashes[i]);
             long contents = slot == KeyBuckets.NONE ? 0 : buckets.get(slot);
             if (contents != 0) {
-                long place = KeyBuckets.place(contents);
-                sum += page(place).get(offset(place));
+                hashes[found++] = KeyBuckets.place(contents);
             }
+        }
+        for (int i = 0; i < found; i++) {
+            sum += page(hashes[i]).get(offset(hashes[i]));
         }
         if (sum == Long.MIN_VALUE) { // The compiler must not drop the loads.
             sample++;
