@@ -78,13 +78,15 @@ public record Command(
     /** Returns the total size of all keys and values in this command. */
     public long sizeBytes() {
         long bytes = 0;
-        for (Condition condition : conditions) {
+        for (int i = 0; i < conditions.size(); i++) {
+            Condition condition = conditions.get(i);
             bytes += condition.key().length;
             if (condition instanceof Condition.ValueIs valueIs) {
                 bytes += valueIs.value().length;
             }
         }
-        for (Mutation mutation : changes.mutations()) {
+        for (int i = 0; i < changes.mutations().size(); i++) {
+            Mutation mutation = changes.mutations().get(i);
             bytes += switch (mutation) {
                 case Mutation.OfValue put -> (long) put.key().length + put.value().length;
                 case Mutation.Delete delete -> delete.key().length;
@@ -92,9 +94,11 @@ public record Command(
                     length(delete.range().start()) + length(delete.range().end());
             };
         }
-        for (Operation operation : operations) {
+        for (int i = 0; i < operations.size(); i++) {
+            Operation operation = operations.get(i);
             bytes += OPERATION_BYTES + operation.sizeBytes();
-            for (byte[] key : operation.keys()) {
+            for (int j = 0; j < operation.keys().size(); j++) {
+                byte[] key = operation.keys().get(j);
                 bytes += key.length;
             }
         }
@@ -108,7 +112,8 @@ public record Command(
     /** Returns the {@link ClusterLevel} that the cluster or the store must have. */
     public int level() {
         int level = onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
-        for (Operation operation : operations) {
+        for (int i = 0; i < operations.size(); i++) {
+            Operation operation = operations.get(i);
             level = Math.max(level, operation.level());
         }
         return operations.isEmpty() ? 0 : level;
@@ -184,8 +189,10 @@ public record Command(
     /** Returns the ranges that this command is known to delete. */
     public List<KeyRange> ranges() {
         List<KeyRange> ranges = ranges(changes);
-        for (Operation operation : operations) {
-            for (KeyRange range : operation.deletedRanges()) {
+        for (int i = 0; i < operations.size(); i++) {
+            Operation operation = operations.get(i);
+            for (int j = 0; j < operation.deletedRanges().size(); j++) {
+                KeyRange range = operation.deletedRanges().get(j);
                 ranges = ranges.isEmpty() ? new ArrayList<>() : ranges;
                 ranges.add(range);
             }
@@ -196,7 +203,8 @@ public record Command(
     /** Returns the ranges that a batch deletes. */
     static List<KeyRange> ranges(WriteBatch batch) {
         List<KeyRange> ranges = List.of();
-        for (Mutation mutation : batch.mutations()) {
+        for (int i = 0; i < batch.mutations().size(); i++) {
+            Mutation mutation = batch.mutations().get(i);
             if (mutation instanceof Mutation.DeleteRange delete) {
                 ranges = ranges.isEmpty() ? new ArrayList<>() : ranges;
                 ranges.add(delete.range());

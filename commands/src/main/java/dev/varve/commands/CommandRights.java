@@ -32,23 +32,27 @@ public final class CommandRights {
             return unauthenticated();
         }
         Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT ? Right.Kind.WRITE : Right.Kind.READ;
-        for (Condition condition : command.conditions()) {
+        for (int i = 0; i < command.conditions().size(); i++) {
+            Condition condition = command.conditions().get(i);
             if (!user.may(ofCondition, condition.key())) {
                 return refusal(user, ofCondition, condition.key());
             }
         }
-        for (Mutation mutation : command.changes().mutations()) {
+        for (int i = 0; i < command.changes().mutations().size(); i++) {
+            Mutation mutation = command.changes().mutations().get(i);
             if (mutation instanceof Mutation.OfKey change && !user.may(Right.Kind.WRITE, change.key())) {
                 return refusal(user, Right.Kind.WRITE, change.key());
             }
         }
-        for (KeyRange range : command.ranges()) {
+        for (int i = 0; i < command.ranges().size(); i++) {
+            KeyRange range = command.ranges().get(i);
             if (!user.may(Right.Kind.WRITE, range)) {
                 byte[] start = range.start();
                 return notAllowed(user, start == null ? "write all keys" : "write \"" + shown(start) + "\"");
             }
         }
-        for (Operation operation : command.operations()) {
+        for (int i = 0; i < command.operations().size(); i++) {
+            Operation operation = command.operations().get(i);
             StoreException refusal = refusal(user, Right.Kind.WRITE, operation.changedKeys());
             refusal = refusal == null ? refusal(user, Right.Kind.READ, operation.keys()) : refusal;
             if (refusal != null) {
@@ -59,7 +63,8 @@ public final class CommandRights {
     }
 
     private static @Nullable StoreException refusal(User user, Right.Kind needed, List<byte[]> keys) {
-        for (byte[] key : keys) {
+        for (int i = 0; i < keys.size(); i++) {
+            byte[] key = keys.get(i);
             if (!user.may(needed, key)) {
                 return refusal(user, needed, key);
             }

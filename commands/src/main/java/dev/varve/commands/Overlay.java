@@ -133,7 +133,8 @@ final class Overlay {
         int n = 0;
         // The keys that a later range of this write may remove.
         NavigableMap<byte[], HeldKey> set = removes ? new TreeMap<>(Arrays::compareUnsigned) : null;
-        for (Mutation mutation : mutations) {
+        for (int i = 0; i < mutations.size(); i++) {
+            Mutation mutation = mutations.get(i);
             switch (mutation) {
                 case Mutation.OfKey change -> {
                     HeldKey held = hold(new HeldKey(change.key()));

@@ -221,7 +221,8 @@ final class Run {
         WriteView view = new WriteView(prior, state, command.sender(), pending.times());
         List<Result> results = new ArrayList<>(command.operations().size());
         long resultBytes = 0;
-        for (Operation operation : command.operations()) {
+        for (int i = 0; i < command.operations().size(); i++) {
+            Operation operation = command.operations().get(i);
             Result result = operation.apply(view);
             if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
                 throw result.failure() == Result.Failure.WRONG_TYPE
@@ -241,7 +242,9 @@ final class Run {
             encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
         } else {
             WriteBatch changes = new WriteBatch();
-            command.changes().mutations().forEach(changes::add);
+            if (!command.changes().isEmpty()) {
+                command.changes().mutations().forEach(changes::add);
+            }
             view.addTo(changes);
             encode(changes, view, results);
         }

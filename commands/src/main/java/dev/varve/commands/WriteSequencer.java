@@ -515,9 +515,9 @@ public final class WriteSequencer {
         if (write.answerDue) {
             outbox.tellLater(write, write.outcome());
         }
-        write.followers.forEach(follower -> outbox.follow(write, follower));
-        for (PendingCommand waiter : write.waiters) {
-            waiting.wake(waiter);
+        if (!write.followers.isEmpty() || !write.waiters.isEmpty()) {
+            write.followers.forEach(follower -> outbox.follow(write, follower));
+            write.waiters.forEach(waiting::wake);
         }
     }
 
@@ -636,7 +636,8 @@ public final class WriteSequencer {
 
     /** Runs the deferred actions, then processes writes that ended while the lock was held. */
     private void act(List<Runnable> actions) {
-        for (Runnable action : actions) {
+        for (int i = 0; i < actions.size(); i++) {
+            Runnable action = actions.get(i);
             action.run();
         }
         settleWhatIsLeft();

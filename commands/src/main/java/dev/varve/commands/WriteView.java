@@ -182,7 +182,8 @@ final class WriteView implements KeyView {
     }
 
     private boolean isInDeletedRange(byte[] key) {
-        for (KeyRange range : deletedRanges) {
+        for (int i = 0; i < deletedRanges.size(); i++) {
+            KeyRange range = deletedRanges.get(i);
             if (range.contains(key)) {
                 return true;
             }
@@ -534,13 +535,17 @@ final class WriteView implements KeyView {
 
     /** Adds the changes to a batch, as later commands must see them. Called once, after the last operation. */
     void addTo(WriteBatch batch) {
-        deletedRanges.forEach(batch::deleteRange);
+        if (!deletedRanges.isEmpty()) {
+            deletedRanges.forEach(batch::deleteRange);
+        }
         deadlines.addTo(batch);
         if (deadRows != null) {
             deadRows.addTo(batch);
         }
         changes.forEach((name, change) -> add(batch, name, change));
-        messages.forEach(each -> CollectionChanges.of(batch).publish(each.channel, each.bytes, each.sharded));
+        if (!messages.isEmpty()) {
+            messages.forEach(each -> CollectionChanges.of(batch).publish(each.channel, each.bytes, each.sharded));
+        }
         if (opened != null && onlyRemoves()) {
             CollectionChanges.of(batch).markShrinking();
         }

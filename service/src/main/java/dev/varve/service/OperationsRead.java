@@ -152,8 +152,10 @@ final class OperationsRead {
     private List<byte[]> requireRights() {
         Caller now = reading.caller.current();
         List<byte[]> keys = new ArrayList<>(operations.size());
-        for (Operation operation : operations) {
-            for (byte[] key : operation.keys()) {
+        for (int i = 0; i < operations.size(); i++) {
+            Operation operation = operations.get(i);
+            for (int j = 0; j < operation.keys().size(); j++) {
+                byte[] key = operation.keys().get(j);
                 now.require(Permission.READ, key);
                 keys.add(key);
             }

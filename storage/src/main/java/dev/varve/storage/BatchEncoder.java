@@ -38,7 +38,8 @@ final class BatchEncoder {
         CollectionChanges collections = batch.collections();
         int more = collections == null ? 0 : collections.size();
         long bytes = collections == null ? 0 : collections.sizeBytes();
-        for (Mutation mutation : mutations) {
+        for (int i = 0; i < mutations.size(); i++) {
+            Mutation mutation = mutations.get(i);
             bytes += check(mutation, CollectionChanges.isHead(batch, mutation));
         }
         if (mutations.size() > 1 || more > 0) {
@@ -51,7 +52,8 @@ final class BatchEncoder {
         List<Mutation> effective = mutations.size() == 1 ? mutations : effective(mutations);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
         boolean first = true;
-        for (Mutation mutation : effective) {
+        for (int i = 0; i < effective.size(); i++) {
+            Mutation mutation = effective.get(i);
             switch (mutation) {
                 case Mutation.OfValue put ->
                     frames.put(

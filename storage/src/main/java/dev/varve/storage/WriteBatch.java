@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class WriteBatch {
 
     private final List<Mutation> mutations = new ArrayList<>();
+    private final List<Mutation> view = Collections.unmodifiableList(mutations);
 
     /** What the server adds for collections and channels; null if there is nothing. */
     private @Nullable CollectionChanges collections;
@@ -65,7 +66,7 @@ public final class WriteBatch {
 
     /** The changes in the order in which they were added; a view. */
     public List<Mutation> mutations() {
-        return Collections.unmodifiableList(mutations);
+        return view;
     }
 
     /** How many changes there are. */

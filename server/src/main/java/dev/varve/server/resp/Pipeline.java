@@ -65,9 +65,11 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     final long extraNanos() {
         long nanos = 0;
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             long own = 0;
-            for (Operation operation : command.direct.operations()) {
+            for (int j = 0; j < command.direct.operations().size(); j++) {
+                Operation operation = command.direct.operations().get(j);
                 own += operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0;
             }
             nanos = Math.max(nanos, own);
@@ -139,7 +141,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     final void succeed(@Nullable List<Result> results) {
         close();
         int begin = 0;
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             begin = command.succeed(results, begin);
         }
         connection.plans().answered(true);

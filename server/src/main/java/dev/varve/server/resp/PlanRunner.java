@@ -159,7 +159,8 @@ final class PlanRunner {
         PipedCommand first = waiting.remove();
         List<PipedCommand> commands = first.alone || waiting.isEmpty() ? List.of(first) : gather(first);
         boolean onlyReads = true;
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             onlyReads &= command.onlyReads;
         }
         long start = first.request().startNanos();

@@ -20,7 +20,8 @@ final class ReadPipeline extends Pipeline {
     void start() {
         PipedCommand first = commands.getFirst();
         List<Operation> operations = isShared() ? new ArrayList<>(commands.size()) : first.direct.operations();
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             command.submitted = command.direct;
             if (isShared()) {
                 operations.addAll(command.direct.operations());

@@ -54,7 +54,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
 
     /** Returns whether a plan only sets values, whatever the keys hold. Such changes need no read. */
     static boolean isPlain(Plan plan) {
-        for (Operation operation : plan.operations()) {
+        for (int i = 0; i < plan.operations().size(); i++) {
+            Operation operation = plan.operations().get(i);
             if (!(operation instanceof Operation.Set set)
                     || set.only() != Operation.Set.Only.ALWAYS
                     || !set.expiry().equals(Expiry.NEVER)
@@ -117,7 +118,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
 
     private void choose(Task.Form form) {
         operations = 0;
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             command.submitted = form == Task.Form.DIRECT ? command.direct : command.task.plan(form);
             operations += command.submitted.operations().size();
         }
@@ -127,11 +129,10 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
     private @Nullable Write plainWrite(boolean hasLevel) {
         PipedCommand first = commands.getFirst();
         List<Operation> own = first.submitted.operations();
-        Write write = new Write();
         if (!isShared()
                 && own.getFirst().deletesAll()
                 && own.stream().allMatch(Operation.DeleteAll.class::isInstance)) {
-            return write.deleteRange(KeyRange.all());
+            return new Write().deleteRange(KeyRange.all());
         } else if (!first.watched.isEmpty()) {
             return null; // The conditions of a plain write need the right to write their keys.
         } else if (!hasLevel
@@ -139,15 +140,19 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
                 && own.getFirst() instanceof Operation.Delete delete
                 && delete.keysWithValue().isEmpty()
                 && delete.key().length <= connection.server().limits().keyBytesMax()) {
-            return write.delete(delete.key()).ifExists(delete.key());
+            return new Write().delete(delete.key()).ifExists(delete.key());
         }
-        for (PipedCommand command : commands) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
             if (!isPlain(command.submitted)) {
                 return null;
             }
         }
-        for (PipedCommand command : commands) {
-            for (Operation operation : command.submitted.operations()) {
+        Write write = new Write();
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
+            for (int j = 0; j < command.submitted.operations().size(); j++) {
+                Operation operation = command.submitted.operations().get(j);
                 Operation.Set set = (Operation.Set) operation;
                 write.put(set.key(), set.value());
             }
@@ -159,8 +164,10 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
         Write write = new Write();
         Set<String> carried = new HashSet<>();
         boolean returnsValues = false;
-        for (PipedCommand command : commands) {
-            for (Operation operation : command.submitted.operations()) {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
+            for (int j = 0; j < command.submitted.operations().size(); j++) {
+                Operation operation = command.submitted.operations().get(j);
                 returnsValues |= operation.returnsValue();
                 raisesLevel |= !hasLevel && operation.level() >= ClusterLevel.REDIS;
                 write.add(operation instanceof EncodedOperation encoded ? form(encoded, command, carried) : operation);

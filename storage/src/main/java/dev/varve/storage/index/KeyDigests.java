@@ -11,8 +11,8 @@ import java.util.function.Predicate;
 
 /**
  * Digests of index keys for the links of a memtable: 37 bits with a sign. Digests have the order of their keys, or are
- * equal. The key space is cut into ranges with one {@link KeyFamily} each, such as {@code session:} and {@code user:}. A
- * digest has the number of the range, and then what distinguishes the key from others of its family. Immutable.
+ * equal. The key space is cut into ranges with one {@link KeyFamily} each, such as {@code session:} and {@code user:}.
+ * A digest has the number of the range, and then what distinguishes the key from others of its family. Immutable.
  */
 public final class KeyDigests {
 
