@@ -97,9 +97,9 @@ public record Command(
         for (int i = 0; i < operations.size(); i++) {
             Operation operation = operations.get(i);
             bytes += OPERATION_BYTES + operation.sizeBytes();
-            for (int j = 0; j < operation.keys().size(); j++) {
-                byte[] key = operation.keys().get(j);
-                bytes += key.length;
+            List<byte[]> keys = operation.keys();
+            for (int j = 0; j < keys.size(); j++) {
+                bytes += keys.get(j).length;
             }
         }
         return bytes;
@@ -190,11 +190,10 @@ public record Command(
     public List<KeyRange> ranges() {
         List<KeyRange> ranges = ranges(changes);
         for (int i = 0; i < operations.size(); i++) {
-            Operation operation = operations.get(i);
-            for (int j = 0; j < operation.deletedRanges().size(); j++) {
-                KeyRange range = operation.deletedRanges().get(j);
+            List<KeyRange> deleted = operations.get(i).deletedRanges();
+            if (!deleted.isEmpty()) {
                 ranges = ranges.isEmpty() ? new ArrayList<>() : ranges;
-                ranges.add(range);
+                ranges.addAll(deleted);
             }
         }
         return ranges;

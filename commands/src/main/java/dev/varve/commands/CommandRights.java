@@ -44,8 +44,9 @@ public final class CommandRights {
                 return refusal(user, Right.Kind.WRITE, change.key());
             }
         }
-        for (int i = 0; i < command.ranges().size(); i++) {
-            KeyRange range = command.ranges().get(i);
+        List<KeyRange> ranges = command.ranges();
+        for (int i = 0; i < ranges.size(); i++) {
+            KeyRange range = ranges.get(i);
             if (!user.may(Right.Kind.WRITE, range)) {
                 byte[] start = range.start();
                 return notAllowed(user, start == null ? "write all keys" : "write \"" + shown(start) + "\"");

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -11,14 +12,18 @@ import dev.varve.commands.operations.Result.Failure;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.users.User;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
 import java.math.BigDecimal;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -82,6 +87,37 @@ class OperationTest {
 
     private static Operation.Set set(String key, String value) {
         return new Operation.Set(bytes(key), bytes(value));
+    }
+
+    /** Some operations build these lists at each call. */
+    @Test
+    void theKeysAndRangesOfAnOperationAreNotListedAgainForEachOne() {
+        assertThat(listings(100)).isEqualTo(listings(1));
+    }
+
+    private static int listings(int count) {
+        AtomicInteger calls = new AtomicInteger();
+        Command command = Commands.transact(new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                calls.incrementAndGet();
+                return Collections.nCopies(count, bytes("k"));
+            }
+
+            @Override
+            public List<KeyRange> deletedRanges() {
+                calls.incrementAndGet();
+                return Collections.nCopies(count, KeyRange.all());
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                return Result.of(true);
+            }
+        });
+        assertThat(command.sizeBytes()).isPositive();
+        assertThat(CommandRights.refusal(User.administrator("ann"), command)).isNull();
+        return calls.get();
     }
 
     @Test

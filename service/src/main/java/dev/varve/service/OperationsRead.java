@@ -153,9 +153,9 @@ final class OperationsRead {
         Caller now = reading.caller.current();
         List<byte[]> keys = new ArrayList<>(operations.size());
         for (int i = 0; i < operations.size(); i++) {
-            Operation operation = operations.get(i);
-            for (int j = 0; j < operation.keys().size(); j++) {
-                byte[] key = operation.keys().get(j);
+            List<byte[]> named = operations.get(i).keys();
+            for (int j = 0; j < named.size(); j++) {
+                byte[] key = named.get(j);
                 now.require(Permission.READ, key);
                 keys.add(key);
             }
