@@ -25,9 +25,10 @@ import java.time.Duration;
  *     asynchronous writes are refused. 16 MiB
  * @param cacheBytes memory outside the heap for hot keys and blocks of tables, 0 to 1 TiB. Other blocks are read from
  *     the operating system's cache or the disk, and verified and decompressed each time. Do not make this larger than
- *     what is read again and again: the system's cache also holds the values of the log. Counts against the JVM's
- *     {@code -XX:MaxDirectMemorySize}; memtables do so only if the store cannot call mmap. 64 MiB, or a quarter of the
- *     largest heap if that is less
+ *     what is read again and again: the system's cache also holds the values of the log. After about a minute without
+ *     reads and writes, the store empties the cache and returns its memory. The cache and the memtables count against
+ *     the JVM's {@code -XX:MaxDirectMemorySize} only if the store cannot call mmap. 64 MiB, or a quarter of the largest
+ *     heap if that is less
  * @param snapshotAge older snapshots and cursors may fail with {@code SNAPSHOT_EXPIRED}, unless nothing was written
  *     since they were opened. So a slow or forgotten reader does not keep overwritten data for ever. A second to a
  *     hundred years. An hour

@@ -25,6 +25,7 @@ import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -104,6 +105,20 @@ class HotKeysTest {
                 assertThat(store.get(KEY)).isEqualTo(filled(length, 1));
                 assertThat(hit(store, () -> store.get(KEY))).isEqualTo(filled(length, 1));
             }
+        }
+    }
+
+    @Test
+    void anIdleStoreEmptiesItsCacheAndFillsItAgain() throws InterruptedException {
+        try (Store store = open()) {
+            store.put(KEY, bytes("first"));
+            heat(store, KEY);
+            while (store.state().keyCache().bytes() > 0) {
+                machine.clock().advance(Duration.ofMinutes(1));
+                Thread.sleep(20);
+            }
+            store.put(KEY, bytes("next"));
+            assertThat(heat(store, KEY)).isEqualTo(bytes("next"));
         }
     }
 

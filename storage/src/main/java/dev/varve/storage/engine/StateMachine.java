@@ -23,6 +23,7 @@ import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.ValueSegments;
 import dev.varve.storage.maintenance.Background;
+import dev.varve.storage.maintenance.IdleCache;
 import dev.varve.storage.maintenance.IdleFlush;
 import dev.varve.storage.maintenance.IdleShrink;
 import dev.varve.storage.maintenance.Idleness;
@@ -142,6 +143,7 @@ public final class StateMachine implements Closeable {
             IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
+            IdleCache idleCache = new IdleCache(environment.ticker(), listener::load, keys::lookups, keys::clear);
             upkeep.start(new Background(
                     directory,
                     options,
@@ -161,6 +163,7 @@ public final class StateMachine implements Closeable {
                         upkeep.releaseTruncated(log, () -> lastCheckpoint().appliedIndex());
                         idleFlush.look();
                         idleShrink.look();
+                        idleCache.look();
                     },
                     this::flush,
                     listener));

@@ -1,6 +1,8 @@
 package dev.varve.storage.index;
 
+import dev.varve.storage.io.LazyMemory;
 import dev.varve.storage.io.ObjectPool;
+import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -37,8 +39,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Lent frames.</b> The {@link KeyCache} keeps its pages in frames of this cache. Such a frame joins the main
  * queue, and is evicted like a block.
  *
- * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is freed when the store is no longer reachable, so
- * never under a reader. Besides the frame, a block takes about 80 bytes of heap.
+ * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the store is no longer reachable,
+ * so never under a reader. {@link #clear} only discards its pages, which then read as zero. Besides the frame, a block takes about 80 bytes of heap.
  *
  * <ol>
  * <li>Yang, Zhang, Qiu, Yue, Rashmi: "FIFO queues are all you need for cache eviction", SOSP 2023.
@@ -352,7 +354,7 @@ public final class BlockCache {
     private boolean allocate(int chunk) {
         int bytes = Math.min(CHUNK_FRAMES, capacity - (chunk << CHUNK_SHIFT)) * FRAME_BYTES;
         try {
-            chunks[chunk] = ByteBuffer.allocateDirect(bytes).order(ByteOrder.LITTLE_ENDIAN);
+            chunks[chunk] = LazyMemory.allocatePages(bytes).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
             return true;
         } catch (OutOfMemoryError e) {
             logger.warn(
@@ -465,6 +467,23 @@ public final class BlockCache {
         }
     }
 
+    /** Drops all blocks, and returns their memory to the system. The borrower must have given up its frames. */
+    synchronized void clear() {
+        for (int frame = 0; frame < used; frame++) {
+            if (frames[FIELDS * frame + FILE] != LENT) {
+                unlink(frame);
+            }
+            invalidate(frame);
+        }
+        for (int chunk = 0; chunk < Math.ceilDiv(used, CHUNK_FRAMES); chunk++) {
+            LazyMemory.discard(MemorySegment.ofBuffer(memory(chunk)));
+        }
+        small.clear();
+        main.clear();
+        used = 0;
+        usedBytes = 0;
+    }
+
     /** A queue of frames in a ring buffer. */
     private static final class FrameQueue {
 
@@ -478,6 +497,10 @@ public final class BlockCache {
 
         int size() {
             return size;
+        }
+
+        void clear() {
+            size = 0;
         }
 
         void add(int frame) {

@@ -13,8 +13,9 @@ import java.lang.invoke.VarHandle;
  * slot := tag (23 bits of the hash)  credit (2 bits)  place of the record (39 bits)        0 if the slot is free
  * </pre>
  *
- * <p>The sequence number is a seqlock for the slots and their records: it is odd while they change. Keys with the same
- * bucket only displace each other, so no choice of keys makes a lookup longer.
+ * <p>The sequence number is a seqlock for the slots and their records: it is odd while they change. It is 0 in an
+ * unused bucket, and no other number repeats. Keys with the same bucket only displace each other, so no choice of keys
+ * makes a lookup longer.
  *
  * <p>Thread safety: one thread at a time changes buckets. Any thread reads them and calls {@link #renew}.
  */
@@ -34,9 +35,12 @@ final class KeyBuckets {
     private final MemorySegment memory;
     private final long count;
 
+    /** The highest sequence number that {@link #clear} has discarded. */
+    private long discardedSequence;
+
     KeyBuckets(int count) {
         this.count = count;
-        this.memory = LazyMemory.allocate((long) count * BUCKET_BYTES);
+        this.memory = LazyMemory.allocatePages((long) count * BUCKET_BYTES);
     }
 
     long bucket(long hash) {
@@ -55,11 +59,11 @@ final class KeyBuckets {
     /** True if the bucket and its records have not changed since {@link #sequence} returned an even number. */
     boolean holds(long bucket, long sequence) {
         VarHandle.acquireFence();
-        return (long) LONG.getOpaque(memory, bucket) == sequence;
+        return (long) LONG.getOpaque(memory, bucket) == sequence && sequence != 0;
     }
 
     void beginChange(long bucket) {
-        LONG.setOpaque(memory, bucket, get(bucket) + 1);
+        LONG.setOpaque(memory, bucket, Math.max(get(bucket), discardedSequence) + 1);
         VarHandle.releaseFence(); // A reader that sees any of the changes also sees the odd number.
     }
 
@@ -108,6 +112,23 @@ final class KeyBuckets {
 
     void free(long slot) {
         LONG.setRelease(memory, slot, 0L);
+    }
+
+    /** Frees all slots, and returns the memory to the system. */
+    void clear() {
+        long highest = discardedSequence;
+        for (long bucket = 0; bucket < count * BUCKET_BYTES; bucket += BUCKET_BYTES) {
+            if (get(bucket) != 0) {
+                beginChange(bucket);
+                for (long slot = bucket + Long.BYTES; slot < bucket + BUCKET_BYTES; slot += Long.BYTES) {
+                    free(slot); // The system may refuse to discard the memory.
+                }
+                endChange(bucket);
+                highest = Math.max(highest, get(bucket));
+            }
+        }
+        discardedSequence = highest;
+        LazyMemory.discard(memory);
     }
 
     /** Takes one credit from a slot; false if it has none. */

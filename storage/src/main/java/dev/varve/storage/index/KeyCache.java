@@ -59,7 +59,7 @@ public final class KeyCache {
     /** The first revision of the last log entry whose application has started. */
     private volatile long written;
 
-    /** False until the first key is offered. */
+    /** False until the first key is offered, and again after {@link #clear}. */
     private volatile boolean used;
 
     /** The page that takes new records, or -1. Guarded by {@link #blocks}. */
@@ -108,6 +108,26 @@ public final class KeyCache {
     public Figures figures() {
         synchronized (blocks) {
             return new Figures(hits.sum(), misses.sum(), (long) pages * PAGE_BYTES);
+        }
+    }
+
+    /** Number of lookups of keys and blocks so far. */
+    public long lookups() {
+        return hits.sum() + misses.sum() + blocks.lookups();
+    }
+
+    /** Drops all keys and blocks, and returns their memory to the system. Concurrent readers get a miss. */
+    public void clear() {
+        synchronized (blocks) {
+            if (used) {
+                buckets.clear();
+                used = false;
+            }
+            openPage = -1;
+            pages = 0;
+            pressure = 0;
+            VarHandle.releaseFence(); // A reader that sees a discarded page also sees the changed buckets.
+            blocks.clear();
         }
     }
 

@@ -27,6 +27,11 @@ public final class LazyMemory {
         return memory != null ? memory : Arena.ofAuto().allocate(bytes, 8);
     }
 
+    /** Like {@link #allocate}, but rounds the size up, so that {@link #discard} can return all of it. */
+    public static MemorySegment allocatePages(long bytes) {
+        return allocate(Math.ceilDiv(bytes, LARGEST_PAGE) * LARGEST_PAGE);
+    }
+
     /**
      * Returns the pages of unused memory to the system now, without waiting for the garbage collector.
      *

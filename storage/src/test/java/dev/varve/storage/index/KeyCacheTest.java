@@ -2,6 +2,9 @@ package dev.varve.storage.index;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.io.LazyMemory;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
@@ -46,6 +49,60 @@ class KeyCacheTest {
         byte[] block = new byte[BlockCache.FRAME_BYTES];
         Arrays.fill(block, (byte) offset);
         cache.blocks().add(7, offset, ByteBuffer.wrap(block));
+    }
+
+    @Test
+    void aClearedCacheIsEmptyAndFillsAgain() {
+        KeyCache cache = new KeyCache(1 << 20, 0);
+        for (int round = 0; round < 3; round++) {
+            assertThat(read(cache, 0)).isFalse();
+            assertThat(read(cache, 0)).isTrue();
+            for (int i = 0; i < 10_000; i++) {
+                read(cache, i);
+                addBlock(cache, i / 20);
+            }
+            assertThat(cache.figures().bytes() + cache.blocks().figures().bytes())
+                    .isEqualTo((1 << 20) / 16 * 15);
+            addBlock(cache, 1000);
+            long ticket = cache.blocks().find(7, 1000);
+            assertThat(cache.blocks().holds(ticket)).isTrue();
+
+            cache.clear();
+
+            assertThat(cache.blocks().holds(ticket)).isFalse();
+            assertThat(cache.blocks().find(7, 1000)).isEqualTo(BlockCache.NONE);
+            assertThat(cache.figures().bytes() + cache.blocks().figures().bytes())
+                    .isZero();
+        }
+    }
+
+    @Test
+    void clearingDiscardsThePagesOfBlocks() {
+        MemorySegment probe = LazyMemory.allocatePages(1).fill((byte) 1);
+        LazyMemory.discard(probe);
+        KeyCache cache = new KeyCache(100_000, 0);
+        addBlock(cache, 1);
+        cache.clear();
+        assertThat(cache.blocks().memory(0).get(0))
+                .as("0 on a system that discards pages")
+                .isEqualTo(probe.get(ValueLayout.JAVA_BYTE, 0));
+    }
+
+    @Test
+    void aReadThatStartedBeforeClearingNeverHolds() {
+        KeyBuckets buckets = new KeyBuckets(2);
+        long unused = buckets.sequence(0);
+        buckets.beginChange(0);
+        buckets.endChange(0);
+        long changed = buckets.sequence(0);
+        buckets.clear();
+        for (int i = 0; i < 3; i++) {
+            assertThat(buckets.holds(0, unused)).isFalse();
+            assertThat(buckets.holds(0, changed)).isFalse();
+            buckets.beginChange(0);
+            buckets.endChange(0);
+            assertThat(buckets.holds(0, buckets.sequence(0))).isTrue();
+        }
     }
 
     @Test
