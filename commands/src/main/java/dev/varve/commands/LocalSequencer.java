@@ -77,12 +77,16 @@ public final class LocalSequencer implements AutoCloseable {
         boolean isNew = log.lastIndex() == 1 && log.recovered().records() == 0;
         this.levelDue = new AtomicInteger(isNew ? maxLevel : 0);
         this.users = new Users(store.state(), log.clock()::micros, coldReads);
+        StoreOptions limits = store.options();
+        // The log refuses writes while too many bytes are pending. So large writes wait in the sequencer when they
+        // fill three quarters of that limit. The rest is for small writes.
+        long valueBytes = PendingCommand.LOG_COPIES * (limits.maxPendingBytes() * 3L / 4);
         this.sequencer = new WriteSequencer(
                 new StoredState(store, users, overdue, thresholds),
                 this::prepare,
                 coldReads,
-                SequencerLimits.defaults());
-        StoreOptions limits = store.options();
+                SequencerLimits.defaults(),
+                valueBytes);
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
         raiseForDeadlines();
         time.start();

@@ -136,12 +136,17 @@ public final class WriteSequencer {
      * @param limits limits for the commands in flight
      */
     public WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerLimits limits) {
+        this(state, proposer, pool, limits, limits.maxBytes());
+    }
+
+    /** @param valueBytes a further limit for the {@link ValueMemory} */
+    WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerLimits limits, long valueBytes) {
         this.state = state;
         this.pool = pool;
         this.quickSteps = limits.quickSteps();
         this.proposer = proposer;
-        this.memory =
-                new ValueMemory(Math.min(limits.maxBytes(), Runtime.getRuntime().maxMemory() / 8), state.limits());
+        long bytesMax = Math.min(limits.maxBytes(), Runtime.getRuntime().maxMemory() / 8);
+        this.memory = new ValueMemory(Math.min(valueBytes, bytesMax), state.limits());
         this.admission = new Admission(limits, memory);
         this.outbox = new Outbox(admission);
         this.requests = new RequestTable(state, pool, limits.maxRequests());
