@@ -39,8 +39,9 @@ import org.slf4j.LoggerFactory;
  * <p><b>Lent frames.</b> The {@link KeyCache} keeps its pages in frames of this cache. Such a frame joins the main
  * queue, and is evicted like a block.
  *
- * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the store is no longer reachable,
- * so never under a reader. {@link #clear} only discards its pages, which then read as zero. Besides the frame, a block takes about 80 bytes of heap.
+ * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the store is no longer reachable, so
+ * never under a reader. {@link #clear} only discards its pages, which then read as zero. Besides the frame, a block
+ * takes about 80 bytes of heap.
  *
  * <ol>
  * <li>Yang, Zhang, Qiu, Yue, Rashmi: "FIFO queues are all you need for cache eviction", SOSP 2023.
