@@ -87,6 +87,23 @@ class LargeValuesTest {
         assertThat(log.applied(key(0))).isNull();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aDeadlineThatStaysNeedsNoValue(boolean cold) {
+        makeCold(cold);
+        Answer unchanged = finish(onAllKeys(i -> i % 2 == 0
+                ? new Operation.Expire(key(i), Expiry.NEVER, Operation.Expire.Deadlines.ALWAYS, null)
+                : new Operation.Expire(key(i), Expiry.in(1000), Operation.Expire.Deadlines.PRESENT, null)));
+        assertThat(unchanged.results).hasSize(KEYS).allMatch(result -> result.number() == 0);
+        assertThat(log.valueReads).isZero();
+
+        finish(List.of(new Operation.Expire(key(0), Expiry.in(1000), Operation.Expire.Deadlines.NONE, null)));
+        assertThat(log.deadline(key(0))).isPositive();
+        finish(List.of(new Operation.Expire(key(0), Expiry.NEVER, Operation.Expire.Deadlines.ALWAYS, null)));
+        assertThat(log.deadline(key(0))).isZero();
+        assertThat(Objects.requireNonNull(log.applied(key(0))).value()).hasSize(4000);
+    }
+
     @Test
     void aLengthDecidesAConditionOrACounterWithoutTheValue() {
         makeCold(true);

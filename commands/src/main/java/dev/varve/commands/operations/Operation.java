@@ -436,9 +436,19 @@ public interface Operation {
             }
         }
 
+        /** A string is written again with its new deadline. If the deadline may stay, the value is read only then. */
+        private boolean needsValue() {
+            return expected != null || (only == Deadlines.ALWAYS && expiry.kind() != Expiry.Kind.NEVER);
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return needsValue() ? keys() : List.of();
+        }
+
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = view.get(key);
+            StoredValue present = needsValue() ? view.get(key) : view.find(key);
             if (present != null && !present.isString() && expected != null) {
                 return Result.wrongType(present.type());
             }
