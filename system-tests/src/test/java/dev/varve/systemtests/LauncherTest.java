@@ -92,9 +92,21 @@ class LauncherTest {
         assertThat(heap(Map.of(), "server", "--memory", "512MiB")).isEqualTo("-Xmx192m");
         assertThat(heap(Map.of(), "server", "--memory=4g")).isEqualTo("-Xmx1536m");
         assertThat(heap(Map.of(), "server", "--memory=1073741824")).isEqualTo("-Xmx384m");
-        assertThat(heap(Map.of(), "server", "--memory=8MiB"))
+        assertThat(heap(Map.of(), "server", "--memory=8MiB", "--max-value-bytes=1MiB", "--max-batch-bytes", "1MiB"))
                 .as("what a JVM needs to start")
                 .isEqualTo("-Xmx32m");
+    }
+
+    /** Four puts of 8 MB at once do not fit into 48 MiB. */
+    @Test
+    void aSmallHeapCanGrowForTheLargestWrites() throws Exception {
+        assertThat(launch(Map.of(), "server", "--memory=128MiB")).contains("-Xms48m", "-Xmx96m");
+        assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xmx40m"), "server", "--memory=128MiB"))
+                .doesNotContain("-Xms48m");
+        assertThat(heap(Map.of("VARVE_MAX_VALUE_BYTES", "64MiB"), "server", "--memory=1GiB"))
+                .isEqualTo("-Xmx768m");
+        Path config = Files.writeString(directory.resolve("varve.yaml"), "memory: 256MiB\nmax-batch-bytes: 16MiB\n");
+        assertThat(heap(Map.of(), "server", "--config", config.toString())).isEqualTo("-Xmx192m");
     }
 
     @Test

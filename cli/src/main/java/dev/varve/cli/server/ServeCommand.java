@@ -46,6 +46,9 @@ public final class ServeCommand implements Callable<Integer> {
     /** The launcher gives the JVM no smaller heap. */
     private static final long LEAST_HEAP_BYTES = 32 << 20;
 
+    /** The heap must be able to hold the largest write so often. The launcher has the same number. */
+    private static final long LEAST_HEAP_WRITES = 12;
+
     private static final int KEY_BYTES_BOUND = 65_535;
     private static final int CONNECTIONS_MAX = 1_000_000;
     private static final long MEMORY_BYTES_MAX = 4L << 40;
@@ -141,8 +144,8 @@ public final class ServeCommand implements Callable<Integer> {
             paramLabel = "SIZE",
             converter = Sizes.class,
             description = "Size of the log that is kept for nodes that were away, and for watches. A single server"
-                    + " keeps at most 64MiB of it, and more only for open watches that are behind. 0 keeps all of it."
-                    + " Default: 1GiB, or an eighth of the disk if that is less.")
+                    + " keeps at most 64MiB of it, in whole files, and more only for open watches that are behind. 0"
+                    + " keeps all of it. Default: 1GiB, or an eighth of the disk if that is less.")
     private long logRetention = ClusterSettings.LOG_RETENTION_BY_DISK;
 
     @Option(
@@ -473,9 +476,10 @@ public final class ServeCommand implements Callable<Integer> {
                     + ", twice the largest request. Increase it, or lower --max-value-bytes and --max-batch-bytes.");
         }
         long heap = Runtime.getRuntime().maxMemory();
-        if (heap > Math.max(bytes / 2, LEAST_HEAP_BYTES)) {
+        long leastHeap = Math.max(LEAST_HEAP_BYTES, LEAST_HEAP_WRITES * Math.max(maxValue, maxBatch));
+        if (heap > Math.max(bytes / 2, leastHeap + (leastHeap >> 4))) { // The JVM rounds the heap up.
             console.say("--memory is " + Sizes.show(bytes) + ", but the heap of this JVM can grow to "
-                    + Sizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, LEAST_HEAP_BYTES) >> 20)
+                    + Sizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, leastHeap) >> 20)
                     + "m, or start the server with the launcher 'varve', which sets it.");
         }
         builder.requestMemoryBytes(Math.max(bytes / 8, largest));
