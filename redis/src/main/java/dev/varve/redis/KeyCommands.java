@@ -247,8 +247,7 @@ final class KeyCommands {
     }
 
     private static Plan expiretime(Arguments arguments) {
-        // For the last millisecond this sum overflows, as it does in Redis.
-        return time(arguments, (deadline, times) -> (wallMillis(deadline, times) + 500) / 1000);
+        return time(arguments, (deadline, times) -> rounded(wallMillis(deadline, times)));
     }
 
     private static Plan pexpiretime(Arguments arguments) {

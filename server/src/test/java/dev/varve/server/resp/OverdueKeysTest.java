@@ -147,6 +147,9 @@ class OverdueKeysTest {
     void theLatestDeadlineIsInTheFuture() throws IOException {
         client.call("SET", "k", "v");
         client.call("PEXPIREAT", "k", Long.toString(Long.MAX_VALUE));
+        assertThat(client.call("PEXPIRETIME", "k")).isEqualTo(":" + Long.MAX_VALUE);
+        assertThat(client.call("EXPIRETIME", "k")).isEqualTo(":9223372036854776");
+        client.call("PEXPIREAT", "k", Long.toString(Long.MAX_VALUE - 1));
         assertThat(client.call("PEXPIRETIME", "k")).matches(":92233\\d{11}");
         assertThat(client.call("EXPIRETIME", "k")).matches(":92233\\d{8}");
     }
