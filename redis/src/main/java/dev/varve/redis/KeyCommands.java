@@ -241,7 +241,7 @@ final class KeyCommands {
     }
 
     private static long leftMillis(long deadline, Times times) {
-        return deadline == Expiry.LAST_MILLISECOND
+        return deadline == Expiry.LATEST
                 ? Long.MAX_VALUE - times.wallMicros() / MILLISECOND
                 : Math.max(0, deadline - times.clusterMicros()) / MILLISECOND;
     }
@@ -256,7 +256,7 @@ final class KeyCommands {
 
     /** Converts a deadline into a time of the wall clock. */
     private static long wallMillis(long deadline, Times times) {
-        if (deadline == Expiry.LAST_MILLISECOND) {
+        if (deadline == Expiry.LATEST) {
             return Long.MAX_VALUE;
         }
         long ahead = times.wallMicros() - times.clusterMicros();

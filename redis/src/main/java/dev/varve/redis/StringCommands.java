@@ -204,9 +204,6 @@ public final class StringCommands {
 
     /** Converts a time into microseconds. Times beyond 290,000 years become the latest one. */
     public static long micros(long time, boolean seconds) {
-        if (time == Long.MAX_VALUE && !seconds) {
-            return Expiry.LAST_MILLISECOND;
-        }
         long unit = seconds ? SECOND : MILLISECOND;
         long max = Long.MAX_VALUE / unit;
         return time > max ? Long.MAX_VALUE : time < -max ? -Long.MAX_VALUE : time * unit;

@@ -14,11 +14,11 @@ public record Expiry(Kind kind, long micros) {
     /** Keeps the deadline. */
     public static final Expiry KEEP = new Expiry(Kind.KEEP, 0);
 
-    /**
-     * A time of the wall clock that is stored as it is. It stands for the last millisecond that 64 bits can count.
-     * Other times that do not fit become {@link Long#MAX_VALUE}.
-     */
-    public static final long LAST_MILLISECOND = Long.MAX_VALUE - 1;
+    /** The deadline of every time that does not fit into 64 bits of microseconds, on whatever clock. */
+    public static final long LATEST = Long.MAX_VALUE;
+
+    /** An export rounds the time that is left. The import must still arrive at the latest deadline. */
+    private static final long LATEST_MARGIN_MICROS = 60_000_000;
 
     /** The kinds of change. */
     public enum Kind {
@@ -62,14 +62,12 @@ public record Expiry(Kind kind, long micros) {
             case LATER -> after(present, micros);
             // The wall clock may differ from cluster time; only the time that is left counts.
             case AT ->
-                micros == LAST_MILLISECOND
-                        ? micros
-                        : after(times.clusterMicros(), Math.max(0, micros) - times.wallMicros());
+                micros == LATEST ? micros : after(times.clusterMicros(), Math.max(0, micros) - times.wallMicros());
         };
     }
 
     /** A deadline that has passed is the earliest one, so that 0 always means none. */
     private static long after(long now, long micros) {
-        return Math.max(1, micros > Long.MAX_VALUE - now ? Long.MAX_VALUE : now + micros);
+        return Math.max(1, micros > LATEST - LATEST_MARGIN_MICROS - now ? LATEST : now + micros);
     }
 }

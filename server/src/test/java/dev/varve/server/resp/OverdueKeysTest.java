@@ -150,8 +150,7 @@ class OverdueKeysTest {
         assertThat(client.call("PEXPIRETIME", "k")).isEqualTo(":" + Long.MAX_VALUE);
         assertThat(client.call("EXPIRETIME", "k")).isEqualTo(":9223372036854776");
         client.call("PEXPIREAT", "k", Long.toString(Long.MAX_VALUE - 1));
-        assertThat(client.call("PEXPIRETIME", "k")).matches(":92233\\d{11}");
-        assertThat(client.call("EXPIRETIME", "k")).matches(":92233\\d{8}");
+        assertThat(client.call("PEXPIRETIME", "k")).isEqualTo(":" + Long.MAX_VALUE);
     }
 
     @Test

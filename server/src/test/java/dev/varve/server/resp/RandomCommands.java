@@ -226,7 +226,7 @@ final class RandomCommands {
             return false;
         }
         if (words.contains(FAR) && !SECONDS.contains(command.name())) {
-            return false; // Varve counts microseconds, and shortens times beyond 290,000 years.
+            return false; // Varve counts microseconds, so all times beyond 290,000 years are the same.
         }
         boolean flushesScripts =
                 command.name().equals("script") && words.stream().anyMatch("FLUSH"::equalsIgnoreCase);
