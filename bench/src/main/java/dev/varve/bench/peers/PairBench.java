@@ -39,7 +39,9 @@ import picocli.CommandLine.Parameters;
             "",
             "Each pair has two new servers, which take turns. Another one is started and measured first in each pair."
                     + " The load has 64 clients, 100,000 keys and values of 256 bytes. Ratios are taken within a pair,"
-                    + " and the median of the pairs is reported. A server is killed right after 50,000 SETs."
+                    + " and the median of the pairs is reported. A server is killed right after 50,000 SETs.",
+            "The time of a workload counts until its server is idle. So merges and compilations are not charged to the"
+                    + " next workload."
         })
 public final class PairBench implements Callable<Integer> {
 
@@ -76,14 +78,14 @@ public final class PairBench implements Callable<Integer> {
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            defaultValue = "2",
+            defaultValue = "3",
             description = "Seconds for each measurement. Default: ${DEFAULT-VALUE}.")
     private int seconds;
 
     @Option(
             names = "--warm-up",
             paramLabel = "N",
-            defaultValue = "3",
+            defaultValue = "4",
             description =
                     "How often each server runs all workloads for a second beforehand. Default: ${DEFAULT-VALUE}.")
     private int warmUps;
@@ -94,12 +96,21 @@ public final class PairBench implements Callable<Integer> {
     /** A running build with its load generators. */
     private record Build(String title, RedisProcess process, Wrk wrk, RedisLoad load) {}
 
-    /** Runs a workload, and returns the server's microseconds of processor time for each request. */
-    private interface Measure {
-        double cpuMicros(Build build, int seconds);
+    /** Runs a workload, and returns the number of its requests. */
+    private interface Load {
+        double run(Build build, int seconds);
     }
 
-    private record Row(String title, Measure measure) {}
+    private record Row(String title, Load load) {
+
+        /** Returns the server's processor time for each request, with the background work that the requests cause. */
+        double cpuMicros(Build build, int seconds) {
+            double before = build.process().cpuMicros();
+            double requests = load.run(build, seconds);
+            build.process().awaitIdle();
+            return (build.process().cpuMicros() - before) / requests;
+        }
+    }
 
     PairBench(Console console) {
         this.console = console;
@@ -111,17 +122,14 @@ public final class PairBench implements Callable<Integer> {
     }
 
     private static Row http(String title, Operation operation) {
-        return new Row(title + ", µs", (build, seconds) -> {
-            double before = build.process().cpuMicros();
-            long requests = build.wrk().requests(new Workload(operation, CLIENTS), seconds);
-            return (build.process().cpuMicros() - before) / requests;
-        });
+        return new Row(title + ", µs", (build, seconds) ->
+                (double) build.wrk().requests(new Workload(operation, CLIENTS), seconds));
     }
 
     private static Row redis(String title, RedisWorkload workload) {
         return new Row(
                 title + ", µs",
-                (build, seconds) -> build.load().run(workload, seconds).getOrDefault(RedisLoad.CPU_MICROS, Double.NaN));
+                (build, seconds) -> build.load().run(workload, seconds).getOrDefault(RedisLoad.REQUESTS, Double.NaN));
     }
 
     @Override
@@ -167,7 +175,7 @@ public final class PairBench implements Callable<Integer> {
             }
             for (Row row : ROWS) {
                 for (Build build : builds) {
-                    double micros = row.measure().cpuMicros(build, seconds);
+                    double micros = row.cpuMicros(build, seconds);
                     steps.say(pair + build.title() + ", " + row.title() + ": " + Report.decimal(micros));
                     round.add(row.title(), build.title(), Map.of(FIGURE, micros));
                 }
@@ -203,9 +211,10 @@ public final class PairBench implements Callable<Integer> {
         fill.strings(KeySpace.KEYS);
         for (int i = 0; i < warmUps; i++) {
             for (Row row : ROWS) {
-                var _ = row.measure().cpuMicros(build, 1);
+                var _ = row.load().run(build, 1);
             }
         }
+        build.process().awaitIdle();
     }
 
     private static List<String> markdown(Report report, Results results) {

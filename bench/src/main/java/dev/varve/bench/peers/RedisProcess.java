@@ -15,6 +15,12 @@ import java.util.concurrent.locks.LockSupport;
 /** A running server for Redis clients. Closing kills it and removes its data. */
 final class RedisProcess implements AutoCloseable {
 
+    private static final long IDLE_LOOK_NANOS = 200_000_000;
+    private static final int IDLE_LOOKS_MAX = 50;
+
+    /** One tick of the system's clock for processor time. */
+    private static final double IDLE_MICROS_MAX = 10_000;
+
     private static final long START_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -79,6 +85,15 @@ final class RedisProcess implements AutoCloseable {
     /** Returns the processor time of all its threads so far, in microseconds. */
     double cpuMicros() {
         return process.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e3;
+    }
+
+    /** Waits until the server has finished its flushes, merges and compilations, or for ten seconds. */
+    void awaitIdle() {
+        double before = Double.NEGATIVE_INFINITY;
+        for (int i = 0; i < IDLE_LOOKS_MAX && cpuMicros() - before > IDLE_MICROS_MAX; i++) {
+            before = cpuMicros();
+            LockSupport.parkNanos(IDLE_LOOK_NANOS);
+        }
     }
 
     long anonymousBytes() {
