@@ -68,11 +68,11 @@ record LimitedCommands(Processes processes, String program, String url, BackupRe
             }
         }
 
-        /** Fails if the archive has a gap, since the command has then done only a part of its work. */
-        void requireNoGap() throws IOException {
-            if (Files.readString(processes.log(fileName(name))).contains("has a gap")) {
-                throw new Failure(name + " has lost entries: " + tail());
-            }
+        /** Returns the gaps in the archive that the command has reported. */
+        List<String> gaps() throws IOException {
+            return Files.readAllLines(processes.log(fileName(name))).stream()
+                    .filter(line -> line.contains("has a gap"))
+                    .toList();
         }
 
         String tail() {

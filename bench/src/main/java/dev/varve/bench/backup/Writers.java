@@ -89,10 +89,13 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
         try (LimitedCommands.Running run =
                 commands.start("run with backups", "backup", "run", REPOSITORY, "--every", every)) {
             awaitArchive(run);
+            List<String> earlierGaps = run.gaps(); // Nothing has archived the puts without the command.
             backups = backups();
             with = PutLoad.Interval.of(load("puts with run", seconds));
             backups = backups() - backups;
-            run.requireNoGap();
+            if (!run.gaps().equals(earlierGaps)) { // The command has then done only a part of its work.
+                throw new Failure("'backup run' has lost entries: " + run.gaps().getLast());
+            }
         }
         commands.settle();
         without.addAll(load("puts without run", half));
