@@ -40,8 +40,8 @@ import picocli.CommandLine.Parameters;
             "Each pair has two new servers, which take turns. Another one is started and measured first in each pair."
                     + " The load has 64 clients, 100,000 keys and values of 256 bytes. Ratios are taken within a pair,"
                     + " and the median of the pairs is reported. A server is killed right after 50,000 SETs.",
-            "The time of a workload counts until its server is idle. So merges and compilations are not charged to the"
-                    + " next workload."
+            "Each workload first runs for a second that does not count. Its time then counts until its server is idle."
+                    + " So merges and compilations are not charged to the next workload."
         })
 public final class PairBench implements Callable<Integer> {
 
@@ -85,7 +85,7 @@ public final class PairBench implements Callable<Integer> {
     @Option(
             names = "--warm-up",
             paramLabel = "N",
-            defaultValue = "4",
+            defaultValue = "3",
             description =
                     "How often each server runs all workloads for a second beforehand. Default: ${DEFAULT-VALUE}.")
     private int warmUps;
@@ -105,6 +105,8 @@ public final class PairBench implements Callable<Integer> {
 
         /** Returns the server's processor time for each request, with the background work that the requests cause. */
         double cpuMicros(Build build, int seconds) {
+            var _ = load.run(build, 1); // The server may have been idle, and have returned its memory.
+            build.process().awaitIdle();
             double before = build.process().cpuMicros();
             double requests = load.run(build, seconds);
             build.process().awaitIdle();
