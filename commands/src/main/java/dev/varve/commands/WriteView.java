@@ -7,11 +7,9 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
-import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
@@ -39,16 +37,8 @@ import org.jspecify.annotations.Nullable;
  * with its last state. It deletes the rows of collections that are replaced, and maintains the deadline rows.
  * Not thread-safe.
  */
-final class WriteView implements KeyView {
+final class WriteView extends LimitedView {
 
-    /** The operations of one write may copy so many times the limit of its values, as repeated appends do. */
-    private static final int COPIES_MAX = 32;
-
-    /** The operations may keep so many times that limit in memory: the largest value, and a reply that has it. */
-    private static final long HELD_WRITES_MAX = 2;
-
-    private final PriorState prior;
-    private final StateReader state;
     private final Sender sender;
     private final Times times;
 
@@ -62,14 +52,6 @@ final class WriteView implements KeyView {
     private List<Message> messages = List.of();
     private final DeadlineFrames deadlines = new DeadlineFrames();
 
-    /** The size of the values, rows and messages that the operations have set, and not replaced or deleted since. */
-    private long writtenBytes;
-
-    /** The memory that the operations {@linkplain #hold keep} themselves. */
-    private long heldBytes;
-
-    private long copiedBytes;
-    private int scannedKeys;
     private Map<HeldKey, RowChanges> changedRows = Map.of();
 
     /**
@@ -101,7 +83,7 @@ final class WriteView implements KeyView {
         boolean isChanged;
         boolean isReplaced;
 
-        /** The part of {@link #writtenBytes} that this collection takes. */
+        /** The part of {@link #writtenBytes()} that this collection takes. */
         long countedBytes;
 
         Opened(PriorState.Key key) {
@@ -133,15 +115,14 @@ final class WriteView implements KeyView {
         @Override
         public void afterChange() {
             long bytes = rows.writeBytes();
-            writtenBytes += bytes - countedBytes;
+            countWritten(bytes - countedBytes);
             countedBytes = bytes;
             checkSize();
         }
     }
 
     WriteView(PriorState prior, StateReader state, Sender sender, Times times) {
-        this.prior = prior;
-        this.state = state;
+        super(prior, state);
         this.sender = sender;
         this.times = times;
     }
@@ -217,7 +198,7 @@ final class WriteView implements KeyView {
         Opened former = opened == null ? null : opened.get(name);
         long present = 0;
         if (before != null) {
-            writtenBytes -= before.stringBytes();
+            countWritten(-before.stringBytes());
             present = before.now == null ? 0 : before.now.deadlineMicros();
         } else if (isInDeletedRange(name.key)) {
             before = new Change(false, 0, null);
@@ -237,7 +218,7 @@ final class WriteView implements KeyView {
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
         Change change = new Change(before.existed, before.formerMicros, now);
         changes.put(name, change);
-        writtenBytes += change.stringBytes();
+        countWritten(change.stringBytes());
         limits().check("store", writtenBytes());
     }
 
@@ -293,7 +274,7 @@ final class WriteView implements KeyView {
         prior.spend(1 + changes.size() + deletedRanges.size(), 0);
         changes.entrySet().removeIf(change -> {
             boolean isDeleted = range.contains(change.getKey().key);
-            writtenBytes -= isDeleted ? change.getValue().stringBytes() : 0;
+            countWritten(isDeleted ? -change.getValue().stringBytes() : 0);
             return isDeleted;
         });
         if (opened != null) { // Their stored rows go with the range.
@@ -321,7 +302,7 @@ final class WriteView implements KeyView {
                 prior,
                 own,
                 key -> {
-                    ValueLimits.checkScanned(++scannedKeys);
+                    countScannedKey();
                     return !isInDeletedRange(key) && readable.test(key);
                 },
                 visitor);
@@ -378,7 +359,7 @@ final class WriteView implements KeyView {
     private void discard(Opened collection) {
         opened().remove(collection.name);
         collection.isReplaced = true;
-        writtenBytes -= collection.countedBytes;
+        countWritten(-collection.countedBytes);
     }
 
     /** Deletes the stored rows of a collection that is gone. An emptied one has the deletes among its changes. */
@@ -396,6 +377,11 @@ final class WriteView implements KeyView {
     }
 
     @Override
+    long deadRowBytes() {
+        return deadRows == null ? 0 : deadRows.sizeBytes();
+    }
+
+    @Override
     public void publish(byte[] channel, byte[] message, boolean sharded) {
         StoreException refusal = state.refusalToPublish(sender, channel);
         if (refusal != null) {
@@ -404,7 +390,7 @@ final class WriteView implements KeyView {
         long bytes = (long) StoreOptions.CHANGE_BYTES + channel.length + message.length;
         prior.spend(1, bytes);
         messages = with(messages, new Message(channel, message, sharded));
-        writtenBytes += bytes;
+        countWritten(bytes);
         checkSize();
     }
 
@@ -414,43 +400,7 @@ final class WriteView implements KeyView {
         return longer;
     }
 
-    // ---- For operations: limits ----
-
-    private void checkSize() {
-        limits().check("store", writtenBytes());
-        prior.hold(prior.readBytes + writtenBytes() + heldBytes);
-    }
-
-    @Override
-    public void spend(int steps) {
-        prior.spend(steps, 0);
-    }
-
-    @Override
-    public void hold(long bytes) {
-        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the command would keep more than " + HELD_WRITES_MAX + " times the limit of "
-                            + limits().writeBytesMax()
-                            + " bytes in memory (--max-batch-bytes); ask for less at a time");
-        }
-        heldBytes = Math.max(0, heldBytes + bytes);
-        if (bytes > 0) {
-            prior.spend(0, bytes);
-            prior.hold(prior.readBytes + writtenBytes() + heldBytes);
-        }
-    }
-
-    @Override
-    public long heldBytes() {
-        return heldBytes;
-    }
-
-    @Override
-    public long diskNanos() {
-        return prior.diskNanos();
-    }
+    // ---- For operations: random numbers, time and rights ----
 
     @Override
     public RandomGenerator random() {
@@ -458,28 +408,8 @@ final class WriteView implements KeyView {
     }
 
     @Override
-    public byte[] copy(byte[] value, int length) {
-        copiedBytes += length;
-        if (copiedBytes > (long) COPIES_MAX * limits().writeBytesMax()) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write changes large values too often: it would copy more than " + COPIES_MAX
-                            + " times the limit of " + limits().writeBytesMax()
-                            + " bytes (--max-batch-bytes); send it in parts");
-        }
-        prior.spend(0, length);
-        prior.hold(prior.readBytes + writtenBytes + length);
-        return Arrays.copyOf(value, length);
-    }
-
-    @Override
     public Times times() {
         return times;
-    }
-
-    @Override
-    public ValueLimits limits() {
-        return state.limits();
     }
 
     private void require(Right.Kind right, byte[] key) {
@@ -522,16 +452,6 @@ final class WriteView implements KeyView {
     }
 
     // ---- For the run ----
-
-    /** Returns the size of the new values, rows and messages. */
-    long writtenBytes() {
-        return writtenBytes + (deadRows == null ? 0 : deadRows.sizeBytes());
-    }
-
-    /** Returns the memory that the results may take: they are values that were read, or replies that are held. */
-    long keptBytes() {
-        return Math.max(prior.readBytes, heldBytes);
-    }
 
     /** Adds the changes to a batch, as later commands must see them. Called once, after the last operation. */
     void addTo(WriteBatch batch) {

@@ -1,0 +1,121 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.StoreException;
+import java.util.Arrays;
+
+/**
+ * The limits of a {@link WriteView}. It counts what the operations of one {@link Run} write, keep, copy and scan, and
+ * refuses the command at a limit. It is a superclass so that a write allocates no object for it. Not thread-safe.
+ */
+abstract class LimitedView implements KeyView {
+
+    /** The operations of one write may copy so many times the limit of its values, as repeated appends do. */
+    private static final int COPIES_MAX = 32;
+
+    /** The operations may keep so many times that limit in memory: the largest value, and a reply that has it. */
+    private static final long HELD_WRITES_MAX = 2;
+
+    final PriorState prior;
+    final StateReader state;
+
+    /** The size of the values, rows and messages that the operations have set, and not replaced or deleted since. */
+    private long changedBytes;
+
+    /** The memory that the operations {@linkplain #hold keep} themselves. */
+    private long heldBytes;
+
+    private long copiedBytes;
+    private int scannedKeys;
+
+    LimitedView(PriorState prior, StateReader state) {
+        this.prior = prior;
+        this.state = state;
+    }
+
+    // ---- For the changes ----
+
+    /** Returns the size of the changes that delete the rows of replaced collections. */
+    abstract long deadRowBytes();
+
+    /** Counts a value, rows or a message without a check. The size is negative if they leave the write. */
+    final void countWritten(long bytes) {
+        changedBytes += bytes;
+    }
+
+    /** Refuses a write that is too large, and reserves the memory of any other. */
+    final void checkSize() {
+        limits().check("store", writtenBytes());
+        prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+    }
+
+    final void countScannedKey() {
+        ValueLimits.checkScanned(++scannedKeys);
+    }
+
+    // ---- For operations ----
+
+    @Override
+    public final void spend(int steps) {
+        prior.spend(steps, 0);
+    }
+
+    @Override
+    public final void hold(long bytes) {
+        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the command would keep more than " + HELD_WRITES_MAX + " times the limit of "
+                            + limits().writeBytesMax()
+                            + " bytes in memory (--max-batch-bytes); ask for less at a time");
+        }
+        heldBytes = Math.max(0, heldBytes + bytes);
+        if (bytes > 0) {
+            prior.spend(0, bytes);
+            prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+        }
+    }
+
+    @Override
+    public final long heldBytes() {
+        return heldBytes;
+    }
+
+    @Override
+    public final long diskNanos() {
+        return prior.diskNanos();
+    }
+
+    @Override
+    public final byte[] copy(byte[] value, int length) {
+        copiedBytes += length;
+        if (copiedBytes > (long) COPIES_MAX * limits().writeBytesMax()) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write changes large values too often: it would copy more than " + COPIES_MAX
+                            + " times the limit of " + limits().writeBytesMax()
+                            + " bytes (--max-batch-bytes); send it in parts");
+        }
+        prior.spend(0, length);
+        prior.hold(prior.readBytes + changedBytes + length);
+        return Arrays.copyOf(value, length);
+    }
+
+    @Override
+    public final ValueLimits limits() {
+        return state.limits();
+    }
+
+    // ---- For the run ----
+
+    /** Returns the size of the new values, rows and messages. */
+    final long writtenBytes() {
+        return changedBytes + deadRowBytes();
+    }
+
+    /** Returns the memory that the results may take: they are values that were read, or replies that are held. */
+    final long keptBytes() {
+        return Math.max(prior.readBytes, heldBytes);
+    }
+}
