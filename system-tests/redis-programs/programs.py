@@ -57,7 +57,7 @@ PROGRAMS = {program.name: program for program in [
     Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10),
     Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h"),
     Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS),
-    Program("Laravel", "php/laravel_jobs.php", has_worker=True, via="proxy"),
+    Program("Laravel", "php/laravel_jobs.php", has_worker=True),
     Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, via="proxy"),
     Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True),
     Program("Bull", "node/bull-jobs.cjs", has_worker=True),

@@ -1,17 +1,26 @@
 <?php
 
-// Laravel's queue: through phpredis, which is its default. Only --via sentinel uses Predis, as the guide sets it up.
+// Laravel's queue: through phpredis, which is its default, and through Predis for Sentinel. The worker has the options
+// of the Supervisor example in Laravel's manual. The sender connects again for each job, as a web request does.
 
+use Illuminate\Cache\FileStore;
+use Illuminate\Cache\Repository;
 use Illuminate\Contracts\Debug\ExceptionHandler;
-use Illuminate\Events\Dispatcher;
+use Illuminate\Filesystem\Filesystem;
+use Illuminate\Foundation\Application;
 use Illuminate\Queue\Capsule\Manager;
+use Illuminate\Queue\Console\WorkCommand;
 use Illuminate\Queue\Worker;
-use Illuminate\Queue\WorkerOptions;
 use Illuminate\Redis\RedisManager;
 use Predis\Connection\Factory;
+use Symfony\Component\Console\Input\StringInput;
+use Symfony\Component\Console\Output\NullOutput;
+
+use function Illuminate\Queue\skipSeconds;
 
 require 'Illuminate/autoload.php';
 require 'Predis/autoload.php';
+require __DIR__ . '/laravel_clock.php';
 require __DIR__ . '/scenario.php';
 
 // Predis before 2.0.3 drops the password from the address of a sentinel, but takes a connection as it is.
@@ -19,21 +28,37 @@ $sentinel = fn ($port) => secret()
     ? (new Factory())->create("tcp://127.0.0.1:$port?password=" . secret())
     : "tcp://127.0.0.1:$port";
 
-$capsule = new Manager();
-$container = $capsule->getContainer();
-$container->instance('redis', count(ports()) === 1
-    ? new RedisManager($container, 'phpredis', ['default' => [
-        'host' => '127.0.0.1', 'port' => ports()[0], 'password' => secret(),
-    ]])
-    : new RedisManager($container, 'predis', ['default' => [
-        ...array_map($sentinel, ports()),
-        'options' => ['replication' => 'sentinel', 'service' => 'varve', 'parameters' => ['password' => secret()]],
-    ]]));
-if (count(ports()) > 1 && !secret()) {
-    // Predis never returns to a sentinel that has failed, unless it renews its list. The new list has no secrets.
-    $container['redis']->connection()->client()->getConnection()->setUpdateSentinels(true);
+$boot = function () use ($sentinel): Manager {
+    $capsule = new Manager(new Application(getcwd()));
+    $container = $capsule->getContainer();
+    $container->instance('redis', count(ports()) === 1
+        ? new RedisManager($container, 'phpredis', ['default' => [
+            'host' => '127.0.0.1', 'port' => ports()[0], 'password' => secret(),
+        ]])
+        : new RedisManager($container, 'predis', ['default' => [
+            ...array_map($sentinel, ports()),
+            'options' => ['replication' => 'sentinel', 'service' => 'varve', 'parameters' => ['password' => secret()]],
+        ]]));
+    $capsule->addConnection([
+        'driver' => 'redis', 'connection' => 'default', 'queue' => 'default', 'retry_after' => 90,
+    ]);
+    return $capsule;
+};
+
+if (!works()) {
+    eachNumber(function ($number) use ($boot) {
+        gc_collect_cycles(); // Closes the connections of the previous request.
+        $queue = $boot()->getConnection();
+        $number % 10 === 1
+            ? $queue->later(1, 'number', ['number' => $number])
+            : $queue->push('number', ['number' => $number]);
+    });
+    exit;
 }
-$container->instance('number', new class {
+
+$capsule = $boot();
+$app = $capsule->getContainer();
+$app->instance('number', new class {
     public function fire($job, array $data): void
     {
         if ($data['number'] % 10 === 2 && $job->attempts() === 1) {
@@ -43,32 +68,31 @@ $container->instance('number', new class {
         $job->delete();
     }
 });
-$capsule->addConnection(['driver' => 'redis', 'connection' => 'default', 'queue' => 'default', 'retry_after' => 90]);
-
-if (works()) {
-    $errors = new class implements ExceptionHandler {
-        public function report(Throwable $e)
-        {
-            fwrite(STDERR, $e->getMessage() . "\n");
+$errors = new class implements ExceptionHandler {
+    public function report(Throwable $e)
+    {
+        fwrite(STDERR, $e->getMessage() . "\n");
+        // Predis has dropped all sentinels, so the worker idles until --max-time. The test skips and counts that wait.
+        if ($e->getMessage() === 'No sentinel server available for autodiscovery.') {
+            say('stalled', getmypid());
+            skipSeconds(3600);
         }
+    }
 
-        public function shouldReport(Throwable $e)
-        {
-            return true;
-        }
+    public function shouldReport(Throwable $e)
+    {
+        return true;
+    }
 
-        public function render($request, Throwable $e)
-        {
-        }
+    public function render($request, Throwable $e)
+    {
+    }
 
-        public function renderForConsole($output, Throwable $e)
-        {
-        }
-    };
-    $worker = new Worker($capsule->getQueueManager(), new Dispatcher($container), $errors, fn () => false);
-    exit($worker->daemon('default', 'default', new WorkerOptions(maxTries: 5)));
-}
-$queue = $capsule->getConnection();
-eachNumber(fn ($number) => $number % 10 === 1
-    ? $queue->later(1, 'number', ['number' => $number])
-    : $queue->push('number', ['number' => $number]));
+    public function renderForConsole($output, Throwable $e)
+    {
+    }
+};
+$worker = new Worker($capsule->getQueueManager(), $app['events'], $errors, fn () => false);
+$command = new WorkCommand($worker, new Repository(new FileStore(new Filesystem(), 'laravel-cache')));
+$command->setLaravel($app);
+exit($command->run(new StringInput('default --sleep=3 --tries=3 --max-time=3600'), new NullOutput()));
