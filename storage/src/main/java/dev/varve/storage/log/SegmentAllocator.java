@@ -72,7 +72,7 @@ final class SegmentAllocator implements AutoCloseable {
      */
     private volatile boolean refused;
 
-    /** True while a segment is being created. Guarded by lock. */
+    /** True while a segment is being created, and {@link #space} is as before that. Guarded by lock. */
     private boolean making;
 
     /** A file that is ready but not yet recorded in the manifest. Owned by the creating thread. */
@@ -307,7 +307,6 @@ final class SegmentAllocator implements AutoCloseable {
                     failure = null; // Left from a record that was larger than the spare.
                     refused = false;
                 }
-                making = due;
                 bytes = wantedBytes;
                 stored = fitsTo;
             } finally {
@@ -332,7 +331,7 @@ final class SegmentAllocator implements AutoCloseable {
         @Nullable Fresh replaced = null;
         @Nullable IOException problem = null;
         try {
-            made = create(bytes, stored);
+            made = create(bytes, stored, true);
             replaces = false;
         } catch (IOException e) {
             problem = e;
@@ -388,14 +387,20 @@ final class SegmentAllocator implements AutoCloseable {
      * @param needed size of the records that it must be able to hold
      */
     Fresh create(int needed) throws IOException {
-        return create(needed, segments.bytes());
+        return create(needed, segments.bytes(), false);
     }
 
-    private Fresh create(int needed, long stored) throws IOException {
+    private Fresh create(int needed, long stored, boolean asSpare) throws IOException {
         Fresh ready = unregistered;
         if (ready == null || ready.capacity() < needed) {
             DiskShare now = new DiskShare(stored, freeBytes(), segmentBytes);
-            space = now;
+            lock.lock();
+            try {
+                space = now;
+                making = asSpare; // Not earlier: the former state counts the last segment as free space.
+            } finally {
+                lock.unlock();
+            }
             ready = prepare(now.next(needed, replaces ? now.freeBytes() : now.room()));
             unregistered = ready;
         }

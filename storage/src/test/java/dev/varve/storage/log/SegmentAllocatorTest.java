@@ -304,6 +304,21 @@ class SegmentAllocatorTest {
     }
 
     @Test
+    void theRoomIsMeasuredUntilTheDiskHasBeenMeasuredForTheNextSegment() throws IOException {
+        List<Long> rooms = new CopyOnWriteArrayList<>();
+        before = (method, bytes) -> {
+            before = (_, _) -> {};
+            rooms.add(allocator.room(0));
+        };
+        allocator.start(false);
+        allocator.requireSpare();
+        assertThat(calls).startsWith("usableBytes", "usableBytes");
+        assertThat(rooms)
+                .singleElement()
+                .matches(room -> room <= directory.toFile().getTotalSpace());
+    }
+
+    @Test
     void theSpareIsGivenBackWhenTheLogEnds() throws IOException {
         allocator.start(false);
         allocator.requireSpare();
