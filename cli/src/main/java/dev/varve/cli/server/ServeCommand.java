@@ -51,6 +51,9 @@ public final class ServeCommand implements Callable<Integer> {
 
     private static final int KEY_BYTES_BOUND = 65_535;
     private static final int CONNECTIONS_MAX = 1_000_000;
+    /** The cache of a server without a budget. With it, a busy server stays below 300 MiB. */
+    private static final long CACHE_BYTES = 80L << 20;
+
     private static final long MEMORY_BYTES_MAX = 4L << 40;
     private static final Duration SNAPSHOT_AGE_MAX = Duration.ofDays(36_500);
 
@@ -187,7 +190,7 @@ public final class ServeCommand implements Callable<Integer> {
                 "Memory of the whole process: three eighths for the heap (which the launcher sets), a quarter for"
                         + " cached blocks and for writes that are not in tables yet, and an eighth for requests in"
                         + " progress.",
-                "Default: a quarter of the memory of the machine or container for the heap, up to 176 MiB for"
+                "Default: a quarter of the memory of the machine or container for the heap, up to 192 MiB for"
                         + " cached blocks and writes, and an eighth of the heap for requests."
             })
     private @Nullable Long memory;
@@ -406,9 +409,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));
-            if (memory != null) {
-                store = divideMemory(memory, store, builder);
-            }
+            store = memory == null ? store.withCacheBytes(CACHE_BYTES) : divideMemory(memory, store, builder);
             return builder.store(store).build();
         } catch (IllegalArgumentException | StoreException e) {
             throw new Usage(e.getMessage() == null ? e.toString() : e.getMessage());

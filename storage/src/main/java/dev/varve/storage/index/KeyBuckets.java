@@ -131,14 +131,12 @@ final class KeyBuckets {
         LazyMemory.discard(memory);
     }
 
-    /** Takes one credit from a slot; false if it has none. */
-    boolean spend(long slot) {
+    /** Takes one credit from a slot, if it has any. */
+    private void spend(long slot) {
         long contents = get(slot);
-        if ((contents & FULL_CREDIT) == 0) {
-            return false;
+        if ((contents & FULL_CREDIT) != 0) {
+            LONG.setRelease(memory, slot, contents - ONE_CREDIT);
         }
-        LONG.setRelease(memory, slot, contents - ONE_CREDIT);
-        return true;
     }
 
     /** Restores the full credit of a slot, unless its contents have changed. */

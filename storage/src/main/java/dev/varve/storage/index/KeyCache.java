@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  * <li>Only reads add keys, and only if nothing has been applied after the revision that they have read.
- * <li>A write updates the record of its key before it becomes visible. The fourth write without a read drops the key,
- * so keys that are only written cost one look at a bucket.
+ * <li>A write updates the record of its key before it becomes visible. Keys that were never read cost it one
+ * look at a bucket.
  * <li>A reader takes its revision first, and ignores a record with a newer one.
  * <li>Values move. So a pointer counts only in the version of the store in which it was found.
  * </ul>
@@ -383,7 +383,7 @@ public final class KeyCache {
             long place = KeyBuckets.place(buckets.get(slot));
             ByteBuffer page = page(place);
             buckets.beginChange(bucket);
-            if (buckets.spend(slot) && KeyRecord.hasKey(page, offset(place), indexKey, keyLength)) {
+            if (KeyRecord.hasKey(page, offset(place), indexKey, keyLength)) {
                 KeyRecord.set(page, offset(place), entry, value, valueOffset, entry.revision(), version);
             } else {
                 buckets.free(slot);
