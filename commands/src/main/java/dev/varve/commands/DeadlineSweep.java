@@ -1,15 +1,14 @@
 package dev.varve.commands;
 
 import dev.varve.storage.StoreException;
-import dev.varve.storage.Stored;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the deadline rows that no key needs. A plain put or delete reads nothing, so it leaves the row of its key in
  * place, perhaps for a year. The sweep walks all rows piece by piece, and counts those that are needed. It takes a
- * fiftieth of the time of one thread, and half of that time where many rows are stale. Used by one thread,
- * that of {@link KeyExpiry}.
+ * fiftieth of the time of one thread, and half of that time where many rows are stale. It also hurries
+ * for a while in a quiet store, which can then rest and return its memory. Used by the thread of {@link KeyExpiry}.
  */
 final class DeadlineSweep {
 
@@ -23,6 +22,9 @@ final class DeadlineSweep {
 
     private static final long PAUSE_MICROS_MAX = 5_000_000;
 
+    /** The most work that the sweep does at once in a quiet store. It saves up for that in a fiftieth of its time. */
+    private static final long AHEAD_MICROS_MAX = 10_000_000;
+
     private final StateReader state;
 
     /** The next row to look at; null between passes. */
@@ -33,6 +35,9 @@ final class DeadlineSweep {
 
     private long counted;
     private long dueMicros;
+
+    /** The cluster time up to which the savings for a quiet store are spent. */
+    private long spentToMicros;
 
     /** The keys with a deadline that the last complete pass has found, or -1. */
     private volatile long keys = -1;
@@ -81,16 +86,25 @@ final class DeadlineSweep {
         } else {
             from = DeadlineRow.after(rows.getLast());
             long now = state.clusterMicros();
-            int factor = stale.size() >= rowsMax / HURRY_DIVISOR ? 1 : IDLE_FACTOR;
-            dueMicros = now + Math.min(PAUSE_MICROS_MAX, factor * (now - begin));
+            boolean hurries = stale.size() >= rowsMax / HURRY_DIVISOR || worksAhead(begin, now);
+            dueMicros = now + Math.min(PAUSE_MICROS_MAX, (hurries ? 1 : IDLE_FACTOR) * (now - begin));
         }
         return stale;
     }
 
+    /** Returns whether a step needs no pause, since the store is quiet and the sweep has saved up time. */
+    private boolean worksAhead(long begin, long now) {
+        long spentTo = Math.max(spentToMicros, now - IDLE_FACTOR * AHEAD_MICROS_MAX) + IDLE_FACTOR * (now - begin);
+        if (spentTo > now || !state.isQuiet()) {
+            return false;
+        }
+        spentToMicros = spentTo;
+        return true;
+    }
+
     private boolean isStale(byte[] row) {
         try {
-            Stored key = state.keys().find(DeadlineRow.key(row), false);
-            return key == null || key.deadlineMicros() != DeadlineRow.deadlineMicros(row);
+            return state.peekDeadline(DeadlineRow.key(row)) != DeadlineRow.deadlineMicros(row);
         } catch (StoreException e) {
             return false; // Damage is reported elsewhere, and must not stop the sweep.
         }

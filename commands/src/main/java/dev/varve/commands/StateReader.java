@@ -6,6 +6,7 @@ import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
 import java.util.function.Consumer;
@@ -31,6 +32,17 @@ public interface StateReader {
 
     /** Passes the rows from one key (inclusive) to another to the consumer, in order. May wait for the disk. */
     void forEachNote(byte[] from, byte[] to, Consumer<Entry> rows);
+
+    /** Returns the deadline of a key, or 0 if it has none or is absent. For background work; may wait for the disk. */
+    default long peekDeadline(byte[] key) {
+        Stored stored = keys().find(key, false);
+        return stored == null ? 0 : stored.deadlineMicros();
+    }
+
+    /** Returns whether clients hardly use the store, so that background work need not give way. */
+    default boolean isQuiet() {
+        return false;
+    }
 
     /** Returns the revision of the last write. */
     long revision();

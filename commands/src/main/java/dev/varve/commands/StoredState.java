@@ -11,6 +11,9 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexEntry;
+import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -67,6 +70,21 @@ public final class StoredState implements StateReader {
     @Override
     public void forEachNote(byte[] from, byte[] to, Consumer<Entry> rows) {
         notes.forEach(from, to, rows);
+    }
+
+    @Override
+    public long peekDeadline(byte[] key) {
+        try {
+            IndexEntry entry = state.peek(Frames.USER, key);
+            return entry == null ? 0 : entry.deadlineMicros();
+        } catch (IOException e) {
+            throw new StoreException(StoreException.Kind.IO, "cannot read a key: " + e, e);
+        }
+    }
+
+    @Override
+    public boolean isQuiet() {
+        return state.isQuiet();
     }
 
     @Override

@@ -241,6 +241,28 @@ final class ExpiryTest {
     }
 
     @Test
+    void inAQuietStoreTheSweepHurriesUntilItsSavingsAreSpent() {
+        log.timeMicros = 1L << 40;
+        IntStream.range(0, 900).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
+        log.commitAll();
+        log.peekMicros = 12_500;
+        DeadlineSweep sweep = new DeadlineSweep(log);
+        sweep.step(8);
+        List<Long> pauses = new ArrayList<>();
+
+        for (int i = 0; i < 110; i++) {
+            log.unused = i > 0;
+            log.timeMicros = sweep.dueMicros();
+            sweep.step(8);
+            pauses.add(sweep.dueMicros() - log.timeMicros);
+        }
+
+        assertThat(pauses.getFirst()).isEqualTo(5_000_000);
+        assertThat(pauses.subList(1, 101)).containsOnly(100_000L);
+        assertThat(pauses.subList(101, 110)).contains(5_000_000L);
+    }
+
+    @Test
     void aLongRunEndsAlthoughItsKeysKeepExpiring() {
         log.timeMicros = 1;
         Write delete = new Write().continueOnFailure(1 << 20);

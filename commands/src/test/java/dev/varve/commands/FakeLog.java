@@ -307,6 +307,23 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), this::read);
     }
 
+    /** Whether clients hardly use the store. */
+    boolean unused;
+
+    /** The time that each look at a deadline takes. */
+    long peekMicros;
+
+    @Override
+    public boolean isQuiet() {
+        return unused;
+    }
+
+    @Override
+    public long peekDeadline(byte[] key) {
+        timeMicros += peekMicros;
+        return StateReader.super.peekDeadline(key);
+    }
+
     @Override
     public long clusterMicros() {
         return timeMicros;

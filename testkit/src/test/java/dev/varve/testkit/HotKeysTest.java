@@ -19,6 +19,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.IncomingState;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.log.LogEntry;
@@ -123,7 +124,7 @@ class HotKeysTest {
     }
 
     @Test
-    void writesAloneTakeNoMemoryAndDropAKey() {
+    void writesAloneTakeNoMemoryAndKeepAHotKey() {
         try (Store store = open()) {
             store.put(KEY, filled(1, 0));
             assertThat(store.state().keyCache().bytes()).isZero();
@@ -131,9 +132,27 @@ class HotKeysTest {
             for (int i = 1; i <= 4; i++) {
                 store.put(KEY, filled(1, i));
             }
-            long before = hits(store);
-            assertThat(store.get(KEY)).containsExactly(4);
-            assertThat(hits(store)).isEqualTo(before);
+            assertThat(hit(store, () -> store.get(KEY))).containsExactly(4);
+        }
+    }
+
+    @Test
+    void peeksMakeNoKeyHotAndLeaveTheStoreQuiet() throws IOException {
+        try (Store store = open()) {
+            long revision = store.put(KEY, bytes("first"));
+            store.compact();
+            assertThat(store.state().isQuiet()).isFalse();
+            for (int second = 0; second < 12; second++) {
+                for (int i = 0; i < 2_000; i++) {
+                    assertThat(requireNonNull(store.state().peek(Frames.USER, KEY))
+                                    .revision())
+                            .isEqualTo(revision);
+                }
+                machine.clock().advance(Duration.ofSeconds(1));
+            }
+            assertThat(store.state().isQuiet()).isTrue();
+            assertThat(store.state().peek(Frames.USER, OTHER)).isNull();
+            assertThat(store.state().keyCache().bytes()).isZero();
         }
     }
 

@@ -80,6 +80,7 @@ public final class StateMachine implements Closeable {
     private final NewDeadlines newDeadlines = new NewDeadlines();
     private final StateCopies copies;
     private final Holds holds;
+    private final Quiet quiet;
     private volatile boolean closed;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
@@ -119,6 +120,10 @@ public final class StateMachine implements Closeable {
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
         this.holds = new Holds(log, environment.ticker());
+        this.quiet = new Quiet(
+                environment.ticker(),
+                () -> listener.load() + cache.lookups() - visible.peekedBlocks(),
+                holds::keepFiles);
         try {
             applier.endReplay();
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {
@@ -143,7 +148,8 @@ public final class StateMachine implements Closeable {
             IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
-            IdleCache idleCache = new IdleCache(environment.ticker(), listener::load, keys::lookups, keys::clear);
+            IdleCache idleCache = new IdleCache(
+                    environment.ticker(), listener::load, () -> keys.lookups() - visible.peekedBlocks(), keys::clear);
             upkeep.start(new Background(
                     directory,
                     options,
@@ -156,7 +162,7 @@ public final class StateMachine implements Closeable {
                     new ReadHorizon(visible::revision, () -> lastCheckpoint().revision(), snapshots),
                     mergePacer,
                     damages,
-                    new Quiet(environment.ticker(), () -> listener.load() + cache.lookups(), holds::keepFiles),
+                    quiet,
                     () -> {
                         holds.look();
                         flushDeletes();
@@ -389,6 +395,19 @@ public final class StateMachine implements Closeable {
      */
     public @Nullable IndexEntry entry(int keyspace, byte[] key, boolean resident) throws IOException {
         return read(keyspace, key, Long.MAX_VALUE, resident, any -> false);
+    }
+
+    /**
+     * The visible entry of a key, or null, for background work. The key does not become hot, and the lookup does not
+     * count as use of the store. May wait for the disk.
+     */
+    public @Nullable IndexEntry peek(int keyspace, byte[] key) throws IOException {
+        return visible.peek(keyspace, key);
+    }
+
+    /** True if clients have hardly used the store for some time; see {@link Quiet}. */
+    public boolean isQuiet() {
+        return quiet.lasts();
     }
 
     /** The deadlines that have become visible. */

@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,7 @@ final class VisibleState implements Closeable {
     private final KeyCache keys;
     private final ValueFetcher fetcher;
     private final RangeLengths rangeLengths = new RangeLengths();
+    private final AtomicLong peekedBlocks = new AtomicLong();
 
     /** The last revision that readers see. Invariant: everything up to it has been applied. */
     private volatile long revision;
@@ -148,6 +150,27 @@ final class VisibleState implements Closeable {
             entry = search(view, indexKey, hash, Long.MAX_VALUE, resident, wantsValue);
         }
         return withValue(key, entry, resident, wantsValue);
+    }
+
+    /** See {@link StateMachine#peek}. */
+    @Nullable
+    IndexEntry peek(int keyspace, byte[] key) throws IOException {
+        byte[] indexKey = IndexKey.of(keyspace, key);
+        long hash = BloomFilter.hash(indexKey, indexKey.length);
+        long before = keys.blocks().lookups();
+        View view = acquire();
+        try {
+            IndexEntry entry = find(view.version, indexKey, hash, view.revision, false);
+            return entry == null || entry.isTombstone() ? null : entry;
+        } finally {
+            release(view);
+            peekedBlocks.addAndGet(keys.blocks().lookups() - before);
+        }
+    }
+
+    /** The number of lookups of blocks during {@link #peek}. */
+    long peekedBlocks() {
+        return peekedBlocks.get();
     }
 
     /** See {@link StateMachine#expect}. */

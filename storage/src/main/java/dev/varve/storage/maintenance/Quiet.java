@@ -43,7 +43,7 @@ public final class Quiet {
     }
 
     /** True if the store is quiet now. Must be called about once a second. */
-    synchronized boolean lasts() {
+    public synchronized boolean lasts() {
         long now = ticker.nanos();
         long total = load.getAsLong();
         boolean used = total - windowLoad > MOST_LOAD || held.getAsBoolean();
