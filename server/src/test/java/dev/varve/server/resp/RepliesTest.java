@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
 import dev.varve.service.ServiceException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -31,7 +33,7 @@ class RepliesTest {
 
     /**
      * One test a line: commands and their replies, separated by bars. A reply that ends with dots is the beginning of
-     * one. AWAIT waits until a key is gone.
+     * one. Time stands still, except that AWAIT lets 2 ms pass and waits until a key is gone.
      */
     private static final String CASES = """
             SET k a | SET k b NX = $-1 | GET k = $1 a
@@ -100,12 +102,14 @@ class RepliesTest {
             EVAL return(redis.call('get','undeclared')) 0 = $-1
             """;
 
+    private static final StoppedTime TIME = new StoppedTime();
+
     private static VarveServer server;
     private static RedisSocket client;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws IOException {
-        server = VarveServer.start(ServerOptions.builder(directory)
+        server = TIME.start(ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .build());
@@ -146,6 +150,7 @@ class RepliesTest {
     }
 
     private static void awaitEnd(String key) throws IOException {
+        TIME.advance(Duration.ofMillis(2));
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         while (!client.call("EXISTS", key).equals(":0")) {
             assertThat(System.nanoTime()).as("the key is deleted").isLessThan(end);
@@ -195,6 +200,7 @@ class RepliesTest {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         while (lastSave() == begun) { // Until the next second.
             assertThat(System.nanoTime()).as("a checkpoint is seen").isLessThan(end);
+            TIME.advance(Duration.ofMillis(250));
             client.call("SET", "k", "v");
             server.store().flush();
         }
