@@ -199,8 +199,12 @@ class CollectionFaultsTest {
                     .toList();
             String damaged = followers.getFirst();
             String late = followers.getLast();
-            cluster.stop(late);
             try (RedisSocket redis = new RedisSocket(cluster.resp(leader))) {
+                // If the founder has not raised the level, this does. That needs an answer from every node.
+                HttpCluster.until(
+                        "the level rises",
+                        () -> call(redis, "SADD", "level", "a").startsWith(":"));
+                cluster.stop(late);
                 fill(redis, "small", 3);
                 fill(redis, "large", LARGE);
                 for (int i = 0; i < 70; i++) { // More log than is kept, so that the late node needs a checkpoint.
@@ -208,7 +212,11 @@ class CollectionFaultsTest {
                 }
             }
             cluster.start(late);
-            cluster.awaitReady(late);
+            // The node is ready before it learns that it is behind. While it catches up, the leader needs the other
+            // one.
+            HttpCluster.until(
+                    "the late node has caught up",
+                    () -> cluster.status(late, "GET /v1/key?key=padding", null, "") == 200);
 
             cluster.stop(damaged);
             assertThat(damageTables(directory.resolve(damaged))).isPositive();
