@@ -37,24 +37,27 @@ class Trial:
         self.seen = {word: set() for word in WORDS}
         self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
         self.feeder, self.clock = None, []
-        self.sender = self.start("send")
+        self.sender, self.sender_output = self.start("send")
         if program.has_worker:
             threading.Thread(target=self.supervise, daemon=True).start()
 
     def start(self, role):
+        """Returns the process, and the thread that reads its output."""
         with self.log.open("a") as log:
             # Many programs start at once, and must not take the processors from the server.
             process = subprocess.Popen(
                 ["nice", *self.clock, *self.program.command, role], env=self.environment, cwd=self.log.parent,
                 text=True, bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, process_group=0)
         self.processes.append(process)
-        threading.Thread(target=self.read, args=(process,), daemon=True).start()
-        return process
+        output = threading.Thread(target=self.read, args=(process,), daemon=True)
+        output.start()
+        return process, output
 
     def supervise(self):
         """Some workers end when they lose their connection, and expect to be started again."""
         while not self.stopped:
-            code = self.start("work").wait()
+            worker, _ = self.start("work")
+            code = worker.wait()
             if not self.fails_over and not self.stopped:
                 self.seen["wrong"].add(f"the worker has ended with code {code}")
                 return
@@ -71,7 +74,7 @@ class Trial:
         """Waits as long as the program makes progress, and returns whether the condition holds."""
         begun = time.monotonic()
         while not condition():
-            ended = self.sender.poll() is not None and time.monotonic() - self.news > 1 and not self.seen["end"]
+            ended = not self.sender_output.is_alive() and not self.seen["end"]
             if self.seen["wrong"] or ended or time.monotonic() - max(begun, self.news) > seconds:
                 return False
             time.sleep(0.02)

@@ -6,6 +6,7 @@ import traceback
 
 from channels_redis.core import RedisChannelLayer
 from channels_redis.pubsub import RedisPubSubChannelLayer
+from redis.asyncio import Redis
 
 from scenario import FAILS_OVER, PASSWORD, SENTINELS, URL, each_number, say
 
@@ -43,7 +44,10 @@ async def join(kind):
     channel = await layer.new_channel()
     await layer.group_add(kind.__name__, channel)
     consumers.append(asyncio.create_task(consume(layer, channel)))
-    await asyncio.sleep(1)  # The layer does not wait for the reply to SUBSCRIBE.
+    if kind is RedisPubSubChannelLayer:  # It does not wait for the reply to SUBSCRIBE.
+        async with Redis.from_url(URL) as redis:
+            while (await redis.pubsub_numsub(f"asgi__group__{kind.__name__}"))[0][1] == 0:
+                await asyncio.sleep(0.05)
 
 
 async def send(number):
