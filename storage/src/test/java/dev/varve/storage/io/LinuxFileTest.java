@@ -152,26 +152,15 @@ class LinuxFileTest {
     }
 
     /**
-     * Reads a piece of each 64 KiB part of the file, and waits until one part is in memory as a whole. One read is not
-     * enough: if the disk delivers a page while the file still asks whether it is in memory, nothing more is read. On a
-     * busy machine that can happen to all pieces, so they are forgotten and read again.
+     * Reads one piece, and waits for the 64 KiB around it. The piece reaches beyond the end of the file, so it never
+     * counts as in memory. A quick disk could deliver any other piece while the file asks whether it is in memory.
      */
     private void readAndAwaitSurroundings(LinuxFile file) throws Exception {
-        int part = 16;
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
-        while (true) {
-            for (int end = part; end <= PAGES; end += part) {
-                read(file, (end - 1) * PAGE);
-            }
-            long again = System.nanoTime() + PATIENCE.toNanos() / 10;
-            for (int from = 0; System.nanoTime() < again; from = (from + part) % PAGES) {
-                if (kept(from, from + part, 1) == part) {
-                    return;
-                }
-            }
-            assertThat(System.nanoTime()).as("a whole part is in memory").isLessThan(deadline);
-            forgetIt();
-        }
+        int bytes = target.capacity() / 2;
+        assertThat(file.read(target.clear(), contents.length - bytes)).isEqualTo(bytes);
+        assertThat(Arrays.copyOf(target.array(), bytes))
+                .isEqualTo(Arrays.copyOfRange(contents, contents.length - bytes, contents.length));
+        awaitPages(PAGES - 16, PAGES);
     }
 
     @Test
@@ -198,6 +187,18 @@ class LinuxFileTest {
             forgetIt();
             readPages(file, 0);
             assertThat(resident(file)).isGreaterThan(PAGES / 4 / 2);
+        }
+    }
+
+    /** Linux refuses to read a file of /proc without waiting. So this answer does not depend on the speed of a disk. */
+    @Test
+    void askingForWhatIsInMemoryNeverWaits() throws Exception {
+        Path slow = Path.of("/proc/self/maps");
+        try (LinuxFile file = LinuxFile.open(calls, slow, LinuxCalls.O_RDONLY, new AtomicLong(-1), new AtomicLong())) {
+            assertThat(file.readResident(target.clear(), 0)).isFalse();
+            file.expectSeldomReads();
+            assertThat(file.readResident(target.clear(), 0)).isFalse();
+            assertThat(file.read(target, 0)).isEqualTo(target.capacity());
         }
     }
 
