@@ -10,6 +10,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.log.SegmentShrinker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -23,6 +24,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -114,6 +116,7 @@ class CollectionAtRestTest {
         machine.clock().advance(time);
         awaitChecks(store);
         store.compact();
+        awaitChecks(store); // A check that overlaps the last merge keeps the replaced files until it ends.
     }
 
     private void rest(Store store) {
@@ -155,6 +158,27 @@ class CollectionAtRestTest {
 
     private long diskBytes() {
         return sizes().stream().mapToLong(Long::longValue).sum();
+    }
+
+    /** The allocator deletes a replaced spare segment in the background. The store's clock stands still meanwhile. */
+    private void assertDiskShrinksBelow(long bytes) {
+        await(() -> diskBytes() < bytes);
+        assertThat(diskBytes()).as("%s", sizes()).isLessThan(bytes);
+    }
+
+    /** Waits until the allocator has created the spare segment of a store that was just opened. */
+    private static void awaitLargeSpare(Store store) {
+        SegmentShrinker segments = new SegmentShrinker(store.state().log());
+        await(() -> segments.isSpareOversized(4 << 20));
+        assertThat(segments.isSpareOversized(4 << 20)).isTrue();
+    }
+
+    /** Returns when the condition holds, or after half a minute. */
+    private static void await(BooleanSupplier condition) {
+        long end = System.nanoTime() + Duration.ofSeconds(30).toNanos();
+        while (!condition.getAsBoolean() && System.nanoTime() - end < 0) {
+            LockSupport.parkNanos(1_000_000);
+        }
     }
 
     @Test
@@ -278,11 +302,12 @@ class CollectionAtRestTest {
                 pass(store, Duration.ofSeconds(6));
             }
             rest(store);
-            assertThat(diskBytes()).as("%s", sizes()).isLessThan(4 * DATA_BYTES * 57 / 100 + (9 << 20));
+            assertDiskShrinksBelow(4 * DATA_BYTES * 57 / 100 + (9 << 20));
         }
         try (Store store = open(files, large)) {
+            awaitLargeSpare(store);
             rest(store);
-            assertThat(diskBytes()).isLessThan(store.stats().fileBytes() + (9 << 20));
+            assertDiskShrinksBelow(store.stats().fileBytes() + (9 << 20));
         }
     }
 
@@ -297,6 +322,7 @@ class CollectionAtRestTest {
             while (store.stats().movedBytes() == 0) {
                 rest(store);
             }
+            rest(store); // The last checks of the loop may have started the pass.
             assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
         }
     }
