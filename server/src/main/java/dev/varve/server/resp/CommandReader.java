@@ -19,6 +19,7 @@ final class CommandReader extends Intake {
 
     private final RespConnection connection;
     private final Backlog backlog;
+    private final CommandDispatcher dispatcher;
     private final CommandDecoder decoder = new CommandDecoder();
 
     /** Bytes that are not decoded yet, or null. */
@@ -44,6 +45,7 @@ final class CommandReader extends Intake {
         super(connection);
         this.connection = connection;
         this.backlog = backlog;
+        this.dispatcher = new CommandDispatcher(connection);
     }
 
     /** Takes bytes from the socket, which belong to this reader from now on. */
@@ -246,7 +248,7 @@ final class CommandReader extends Intake {
 
     private void dispatch() {
         work();
-        connection.dispatch(decoder);
+        dispatcher.dispatch(decoder);
     }
 
     /** Reserves memory for a command that is not small, before its arguments are read. */

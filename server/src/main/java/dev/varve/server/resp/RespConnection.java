@@ -3,7 +3,6 @@ package dev.varve.server.resp;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
-import dev.varve.redis.CommandException;
 import dev.varve.redis.Database;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
@@ -14,18 +13,18 @@ import dev.varve.server.net.Intake;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.RemoteClient;
 import dev.varve.server.net.RequestMemory;
-import dev.varve.service.Caller;
-import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.waits.SubscriptionKind;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
-import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** One connection of a Redis client. It passes the commands from its {@link CommandReader} to their handlers. */
+/**
+ * One connection of a Redis client. It holds the client's state and sends the replies. Its {@link CommandReader} passes
+ * the commands to a {@link CommandDispatcher}.
+ */
 final class RespConnection extends Connection {
 
     /** Replies are gathered up to this size, and then written. */
@@ -42,10 +41,6 @@ final class RespConnection extends Connection {
 
     private final PlanRunner plans;
 
-    /** The previous command and its name, which the decoder repeats if the client does. */
-    private byte @Nullable [] lastName;
-
-    private @Nullable RespCommand lastCommand;
     private @Nullable PendingRead reading;
     private boolean awaitsAnswers;
 
@@ -173,104 +168,10 @@ final class RespConnection extends Connection {
         return newRequest(OperationKind.OTHER, "", null, false);
     }
 
-    private Request newRequest(OperationKind kind, String command, byte @Nullable [] key, boolean silent) {
+    /** Creates the request of the current command. */
+    Request newRequest(OperationKind kind, String command, byte @Nullable [] key, boolean silent) {
         long now = reader.startNanos();
         return new Request(kind, command, key, now, now + requestNanos(), session.version3(), silent);
-    }
-
-    /** Handles a command that has been read completely. */
-    void dispatch(CommandDecoder decoder) {
-        byte[][] all = decoder.take();
-        Arguments arguments = new Arguments(all, session.database());
-        RespCommand command = decoder.isDropped() ? null : find(all[0]);
-        Request request = newRequest(
-                command == null ? OperationKind.OTHER : command.kind(),
-                command == null ? "" : command.name(),
-                command == null ? null : command.onlyKey(arguments),
-                session.replies() != Session.Replies.ALL && !ConnectionCommands.wantsReplies(arguments));
-        reader.handles(request);
-        session.begins(request);
-        if (session.replies() == Session.Replies.SKIP_NEXT) {
-            session.setReplies(Session.Replies.ALL);
-        }
-        if (command != null && command.isForeign()) { // A web page sends HTTP; see RespCommand#isForeign.
-            abort();
-            return;
-        }
-        boolean accepted = false;
-        try {
-            if (decoder.isDropped()) {
-                String tooLarge = server.tooLarge("the command", decoder.bytes(), decoder.memoryBytes());
-                throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
-            }
-            if (command == null) {
-                throw UnknownCommands.refusal(arguments);
-            }
-            command.check(arguments);
-            if (!command.isOpen()) {
-                requireUser(request);
-            }
-            accepted = true;
-            if (queue.isOpen() && !command.endsQueue()) {
-                queue.add(command, arguments);
-                answer(request, out -> out.simple("QUEUED"));
-            } else if (!ChannelCommands.answersSubscriber(this, request, command, arguments)) {
-                command.handler().handle(this, request, arguments);
-            }
-        } catch (CommandException e) {
-            discard(accepted, e.reply());
-            Problem problem = e.needsLogin() ? new Problem(ErrorCode.UNAUTHENTICATED, e.reply(), "") : null;
-            refuse(request, problem, e.reply());
-        } catch (ServiceException e) {
-            discard(accepted, Errors.text(e));
-            refuse(request, Errors.problem(e), Errors.text(e));
-        }
-    }
-
-    private void refuse(Request request, @Nullable Problem problem, String error) {
-        if (Sentinel.hangsUp(request.command(), error)) {
-            takeNoMore();
-            answer(request, problem, _ -> {});
-        } else {
-            answer(request, problem, out -> out.error(error));
-        }
-    }
-
-    /** A transaction is not carried out if one of its commands could not be queued. */
-    private void discard(boolean accepted, String error) {
-        if (error.startsWith(CommandException.ABORTED)) {
-            queue.end();
-        } else if (!accepted) {
-            queue.broken();
-        }
-    }
-
-    private @Nullable RespCommand find(byte[] name) {
-        if (!Arrays.equals(name, lastName)) {
-            lastCommand = CommandTable.find(name);
-            lastName = lastCommand == null ? null : name; // An unknown name can be long.
-        }
-        return lastCommand;
-    }
-
-    /** Refuses a command if the client has no rights. A connection whose user is gone is closed. */
-    private void requireUser(Request request) {
-        if (server.awaited() != null) {
-            throw new CommandException("LOADING " + server.awaited());
-        }
-        Caller caller;
-        try {
-            caller = login.caller();
-        } catch (ServiceException e) {
-            if (e.kind() == ServiceException.Kind.UNAUTHENTICATED) {
-                takeNoMore();
-            }
-            throw e;
-        }
-        if (caller.isAnonymous()) {
-            login.client().cameWithoutSecret(request.startNanos());
-            caller.require(Permission.ANY_USER);
-        }
     }
 
     // ---- Replies ----
@@ -281,7 +182,7 @@ final class RespConnection extends Connection {
     }
 
     /** @param problem the error that the reply stands for; null if there is none */
-    private void answer(Request request, @Nullable Problem problem, Consumer<RespWriter> reply) {
+    void answer(Request request, @Nullable Problem problem, Consumer<RespWriter> reply) {
         if (RequestMemory.isLarge(reader.leaseBytes()) && !allAnswered()) { // The reply may be as large as its command.
             reader.whenFirst(() -> answer(request, problem, reply));
             return;
