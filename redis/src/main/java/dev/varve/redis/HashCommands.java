@@ -117,12 +117,7 @@ final class HashCommands {
     }
 
     private static void write(ReplyWriter out, @Nullable Hash hash, byte[] field) {
-        byte[] value = hash == null ? null : hash.get(field);
-        if (value == null) {
-            out.nil();
-        } else {
-            out.bulk(value);
-        }
+        out.bulkOrNil(hash == null ? null : hash.get(field));
     }
 
     private static void hstrlen(Call call, ReplyWriter out) {

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /** Takes the reply to a command. Types that RESP2 lacks become those that Redis sends in their place. */
 public interface ReplyWriter {
@@ -33,6 +34,15 @@ public interface ReplyWriter {
 
     default void bulk(String text) {
         bulk(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Writes a value, or nil if there is none. */
+    default void bulkOrNil(byte @Nullable [] bytes) {
+        if (bytes == null) {
+            nil();
+        } else {
+            bulk(bytes);
+        }
     }
 
     /** Writes text for people, with the three letters of its format. */

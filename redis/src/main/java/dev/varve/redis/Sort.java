@@ -128,11 +128,7 @@ final class Sort {
         }
         out.array(result.size());
         for (byte[] value : result) {
-            if (value == null) {
-                out.nil();
-            } else {
-                out.bulk(value);
-            }
+            out.bulkOrNil(value);
         }
     }
 

@@ -65,12 +65,7 @@ public final class StringCommands {
     }
 
     static void value(Result result, ReplyWriter out) {
-        byte[] value = result.value();
-        if (value == null) {
-            out.nil();
-        } else {
-            out.bulk(value);
-        }
+        out.bulkOrNil(result.value());
     }
 
     private static void number(Result result, ReplyWriter out) {

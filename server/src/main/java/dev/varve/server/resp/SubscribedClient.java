@@ -104,11 +104,7 @@ final class SubscribedClient implements Subscriber {
                 connection.push(PUSH_BYTES + (name == null ? 0 : name.length), out -> {
                     out.push(3);
                     out.bulk(request.command());
-                    if (name == null) {
-                        out.nil();
-                    } else {
-                        out.bulk(name);
-                    }
+                    out.bulkOrNil(name);
                     out.integer(shown);
                 });
             });
