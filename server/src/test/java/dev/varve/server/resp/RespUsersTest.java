@@ -308,12 +308,15 @@ class RespUsersTest {
         String expiring = secret(admin, "brief", "?expires=2s");
         String removed = secret(admin, "brief", "");
         try (RedisSocket client = connect(expiring);
+                RedisSocket polling = connect(expiring);
                 RedisSocket other = connect(removed)) {
-            String reply = client.call("GET", "none");
+            // The secret can expire within a command of this connection. Only its next command then closes it.
+            String reply = polling.call("GET", "none");
             while (reply.equals("$-1")) {
-                reply = client.call("GET", "none");
+                reply = polling.call("GET", "none");
             }
             assertThat(reply).isEqualTo("-NOAUTH Authentication required.");
+            assertThat(client.call("GET", "none")).isEqualTo("-NOAUTH Authentication required.");
             assertThatThrownBy(() -> client.call("PING")).isInstanceOf(IOException.class);
 
             assertThat(other.call("GET", "none")).isEqualTo("$-1");
