@@ -4,7 +4,6 @@ import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
-import dev.varve.bench.harness.ServerStarter;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
@@ -12,9 +11,6 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
@@ -44,7 +40,6 @@ public final class BackupBench implements Callable<Integer> {
     private static final long SIZE_BYTES_MAX = 1L << 40;
     private static final int SECONDS_MAX = 3_600;
     private static final String NAME = "backup";
-    private static final String SERVER = "varve";
 
     private final Console console;
 
@@ -102,15 +97,11 @@ public final class BackupBench implements Callable<Integer> {
     }
 
     private void measure(Processes processes, BackupReport report) throws IOException {
-        InetSocketAddress server = new InetSocketAddress(InetAddress.getLoopbackAddress(), ServerStarter.freePort());
-        String address = "127.0.0.1:" + server.getPort();
-        String url = "http://" + address;
         String varve = output.program().toString();
-        try (ServerStarter starter = new ServerStarter(processes);
-                VarveClient client = VarveClient.connect(url)) {
-            starter.start(SERVER, List.of(varve, "server", "--data", "data", "--http", address));
-            starter.await(SERVER, () -> starter.answers(url + "/readyz"));
-            LimitedCommands commands = new LimitedCommands(processes, varve, url, report, console);
+        try (Server server = new Server(processes, varve);
+                VarveClient client = VarveClient.connect(server.url())) {
+            server.restart();
+            LimitedCommands commands = new LimitedCommands(processes, varve, server.url(), report, console);
             Copies copies = new Copies(client, commands, report, sizeBytes);
             fill(copies, commands);
             double restoreSeconds = copies.measure();

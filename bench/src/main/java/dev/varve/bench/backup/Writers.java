@@ -11,7 +11,6 @@ import dev.varve.client.VarveClient;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,11 +24,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Measures the log archive and the holds of a server under load. */
-record Writers(VarveClient client, InetSocketAddress server, LimitedCommands commands, BackupReport report) {
+record Writers(VarveClient client, Server server, LimitedCommands commands, BackupReport report) {
 
     private static final int CLIENTS = 64;
     private static final int HOLDS = 3;
     private static final int HOLD_SECONDS_MAX = 5;
+    private static final int WARM_UP_SECONDS_MAX = 20;
     private static final String HOLDS_PATH = "/v1/backup/holds";
     private static final Duration ARCHIVE_WAIT = Duration.ofMinutes(10);
     private static final Pattern HOLD_ID = Pattern.compile("\"id\"\\s*:\\s*\"([^\"]+)\"");
@@ -79,8 +79,9 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
     /** Measures without {@code run} before and after the measurement with it, so that a drift cancels out. */
     void measureRates(int seconds) throws IOException {
         int half = Math.ceilDiv(seconds, 2);
-        commands.settle();
+        beginPhase(seconds);
         List<PutLoad.Interval> without = new ArrayList<>(load("puts without run", half));
+        beginPhase(seconds);
         Copies.backUp(commands, "backup after puts");
         PutLoad.Interval with;
         long backups;
@@ -97,12 +98,24 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
                 throw new Failure("'backup run' has lost entries: " + run.gaps().getLast());
             }
         }
-        commands.settle();
+        beginPhase(seconds);
         without.addAll(load("puts without run", half));
         PutLoad.Interval alone = PutLoad.Interval.of(without);
         report.add(BackupReport.WRITERS_RATIO, with.rate() / alone.rate());
         report.note("without run: " + describe(alone));
         report.note("with run for " + seconds + " s: " + describe(with) + "; backups completed meanwhile: " + backups);
+    }
+
+    /**
+     * Restarts the server and warms it up. Without the restart it would keep up to 1 GiB of log for the stopped
+     * {@code run}, for an hour. That log counts as live data, and its values are overwritten before they leave it. So
+     * collection would never throttle the writers, who would be faster than on a server that never had a backup.
+     */
+    private void beginPhase(int seconds) throws IOException {
+        commands.announce("restarting the server");
+        server.restart();
+        load("puts to warm up", Math.min(seconds, WARM_UP_SECONDS_MAX));
+        commands.settle();
     }
 
     /** Takes holds under load. No write pauses for longer than the slowest put of that time. */
@@ -141,7 +154,7 @@ record Writers(VarveClient client, InetSocketAddress server, LimitedCommands com
     }
 
     private List<PutLoad.Interval> load(int seconds) throws IOException {
-        return PutLoad.run(server, CLIENTS, Copies.VALUE_BYTES, seconds);
+        return PutLoad.run(server.address(), CLIENTS, Copies.VALUE_BYTES, seconds);
     }
 
     private static String describe(PutLoad.Interval puts) {
