@@ -103,9 +103,9 @@ public final class StateMachine implements Closeable {
         this.visible = new VisibleState(versions, snapshots, values, keys);
         this.applier = new Applier(
                 options, versions, keys, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
-        MergePacer mergePacer = new MergePacer(environment.ticker());
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
+        MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
         applier.beginReplay();
         this.log = directory.openLog(
                 segments,

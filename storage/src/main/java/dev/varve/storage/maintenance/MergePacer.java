@@ -5,11 +5,13 @@ import dev.varve.storage.io.YieldingRate;
 import dev.varve.storage.versions.TimeLine;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /**
  * Slows merges when they delay writers that wait for the disk. Each fsync of the log reports its duration, and a
- * {@link YieldingRate} derives the rate of merges from these. Urgent merges have a minimum rate. Without fsyncs merges
- * are not slowed, since nobody waits for the disk. Flushes are never slowed.
+ * {@link YieldingRate} derives the rate of merges from these. Urgent merges have a minimum rate, and are not slowed
+ * at all while writers wait for them. Without fsyncs merges are not slowed, since nobody waits for the disk. Flushes
+ * are never slowed.
  *
  * <p>Thread-safe.
  */
@@ -26,8 +28,11 @@ public final class MergePacer {
 
     private final TimeLine time;
     private final YieldingRate rate;
+    private final BooleanSupplier writersWait;
 
-    public MergePacer(Ticker ticker) {
+    /** @param writersWait true while writers are slowed because merges or collection are behind */
+    public MergePacer(Ticker ticker, BooleanSupplier writersWait) {
+        this.writersWait = writersWait;
         this.time = new TimeLine(ticker);
         this.rate = new YieldingRate(ticker, SLOWEST, FASTEST, LESS, FORGETS);
     }
@@ -51,7 +56,7 @@ public final class MergePacer {
 
     /** How long a merge should wait that has just read the given bytes. */
     long delayNanos(long bytes, double urgency) {
-        if (urgency >= 1 || rate.isAlone()) {
+        if (urgency >= 1 || (urgency > 0 && writersWait.getAsBoolean()) || rate.isAlone()) {
             return 0;
         }
         return time.take(bytes, Math.max(rate.bytesPerSecond(), TimeLine.between(SLOWEST, FASTEST, urgency)));

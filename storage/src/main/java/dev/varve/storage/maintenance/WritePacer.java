@@ -32,6 +32,10 @@ public final class WritePacer {
     /** Small writes wait only when their delays add up to this. Then they also cause fewer context switches. */
     private static final long SMALL_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
+    /** Writers count as waiting for so long after the last delay. */
+    private static final long WAITING_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final Ticker ticker;
     private final TimeLine time;
     private final DoubleSupplier flushDebt;
     private final DoubleSupplier mergeDebt;
@@ -40,12 +44,17 @@ public final class WritePacer {
     private final LongAdder mergeNanos = new LongAdder();
     private final LongAdder spaceNanos = new LongAdder();
 
+    /** When a writer was last delayed because of merges or collection. */
+    private volatile long waitedNanos;
+
     /**
      * @param flushDebt how far flushing is behind, from 0 (not at all) to 1
      * @param mergeDebt how far merging is behind, from 0 to 1
      * @param spaceDebt how far collection is behind, from 0 to 1
      */
     public WritePacer(Ticker ticker, DoubleSupplier flushDebt, DoubleSupplier mergeDebt, DoubleSupplier spaceDebt) {
+        this.ticker = ticker;
+        this.waitedNanos = ticker.nanos() - WAITING_NANOS;
         this.time = new TimeLine(ticker);
         this.flushDebt = flushDebt;
         this.mergeDebt = mergeDebt;
@@ -63,6 +72,9 @@ public final class WritePacer {
             if (nanos > 0) {
                 LongAdder reason = debt == flush ? flushNanos : debt == merge ? mergeNanos : spaceNanos;
                 reason.add(nanos);
+                if (debt != flush) {
+                    waitedNanos = ticker.nanos();
+                }
                 LockSupport.parkNanos(this, nanos);
             }
         }
@@ -72,6 +84,11 @@ public final class WritePacer {
     long delayNanos(long bytes, double debt) {
         double rate = TimeLine.between(FASTEST, SLOWEST, debt);
         return bytes <= SMALL_BYTES ? time.take(bytes, rate, SMALL_WAIT_NANOS) : time.take(bytes, rate);
+    }
+
+    /** True if a writer was recently delayed because merging or collection is behind. */
+    public boolean waitsForMerges() {
+        return ticker.nanos() - waitedNanos < WAITING_NANOS;
     }
 
     /** How long writers were delayed because flushing was behind. */

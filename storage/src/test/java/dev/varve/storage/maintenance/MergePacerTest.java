@@ -12,7 +12,8 @@ class MergePacerTest {
     private static final int STEP = 64 << 10;
 
     private long now = 5 * SECOND;
-    private final MergePacer pacer = new MergePacer(() -> now);
+    private boolean writersWait;
+    private final MergePacer pacer = new MergePacer(() -> now, () -> writersWait);
 
     /** Bytes that a merge reads in a second that takes no time itself, while the log is forced all the time. */
     private double bytesInASecond(long forceNanos, double urgency) {
@@ -65,5 +66,15 @@ class MergePacerTest {
         assertThat(pacer.delayNanos(STEP, 0)).isPositive();
         now += SECOND;
         assertThat(pacer.delayNanos(1 << 30, 0)).isZero();
+    }
+
+    @Test
+    void mergesForWhichWritersWaitAreNotSlowedButOtherWorkIs() {
+        bytesInASecond(CALM, 0);
+        bytesInASecond(10 * CALM, 0);
+        assertThat(bytesInASecond(10 * CALM, 0.1)).isLessThan(2 * MergePacer.SLOWEST);
+        writersWait = true;
+        assertThat(bytesInASecond(10 * CALM, 0)).isLessThan(2 * MergePacer.SLOWEST);
+        assertThat(pacer.delayNanos(STEP, 0.1)).isZero();
     }
 }

@@ -104,4 +104,20 @@ class WritePacerTest {
         assertThat(pacer.mergeNanos()).isEqualTo(SECOND / 1024);
         assertThat(pacer.spaceNanos()).isEqualTo(SECOND / 1024);
     }
+
+    @Test
+    void writersWaitForMergesForASecondAfterADelayThatFlushesDidNotCause() {
+        flushDebt = 1;
+        pacer.pace(2_000);
+        pacer.pace(2_000);
+        assertThat(pacer.flushNanos()).isPositive();
+        assertThat(pacer.waitsForMerges()).isFalse();
+        flushDebt = 0;
+        spaceDebt = 1;
+        assertThat(pacer.waitsForMerges()).isFalse();
+        pacer.pace(2_000);
+        assertThat(pacer.waitsForMerges()).isTrue();
+        now += 1_000_000_000;
+        assertThat(pacer.waitsForMerges()).isFalse();
+    }
 }
