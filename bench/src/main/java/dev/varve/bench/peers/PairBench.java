@@ -41,7 +41,8 @@ import picocli.CommandLine.Parameters;
                     + " The load has 64 clients, 100,000 keys and values of 256 bytes. Ratios are taken within a pair,"
                     + " and the median of the pairs is reported. A server is killed right after 50,000 SETs.",
             "Each workload first runs for a second that does not count. Its time then counts until its server is idle."
-                    + " So merges and compilations are not charged to the next workload."
+                    + " So merges and compilations are not charged to the next workload. A merge costs about"
+                    + " half a second, so measurements much shorter than the default depend on where it falls."
         })
 public final class PairBench implements Callable<Integer> {
 
@@ -78,7 +79,7 @@ public final class PairBench implements Callable<Integer> {
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            defaultValue = "3",
+            defaultValue = "8",
             description = "Seconds for each measurement. Default: ${DEFAULT-VALUE}.")
     private int seconds;
 
