@@ -51,7 +51,7 @@ public final class ServeCommand implements Callable<Integer> {
 
     private static final int KEY_BYTES_BOUND = 65_535;
     private static final int CONNECTIONS_MAX = 1_000_000;
-    /** The cache of a server without a budget. With it, a busy server stays below 300 MiB. */
+    /** The cache of a server without a budget. It is larger than that of a store inside another program. */
     private static final long CACHE_BYTES = 80L << 20;
 
     private static final long MEMORY_BYTES_MAX = 4L << 40;
