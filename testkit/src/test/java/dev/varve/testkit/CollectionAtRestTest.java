@@ -52,6 +52,7 @@ class CollectionAtRestTest {
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
     private final SimulatedFileSystem files = machine.files();
     private final AtomicLong clockReads = new AtomicLong();
+    private volatile Runnable onClockOfMerger = () -> {};
 
     /** The number of random bytes in a value. The others are equal. */
     private int noiseBytes = VALUE_BYTES / 16;
@@ -70,6 +71,8 @@ class CollectionAtRestTest {
     private long nanos() {
         if (Thread.currentThread().getName().equals("varve-flusher")) {
             clockReads.incrementAndGet();
+        } else if (Thread.currentThread().getName().contains("compactor")) {
+            onClockOfMerger.run();
         }
         return machine.clock().nanos();
     }
@@ -392,5 +395,34 @@ class CollectionAtRestTest {
         } catch (StoreException e) {
             assertThat(e).hasMessageMatching("(?s).*(No space left|Input/output error).*");
         }
+    }
+
+    @Test
+    void aFlushThatEndsWhileAMergerChoosesItsWorkMovesNoValue() throws IOException {
+        try (Store store = open(files, OPTIONS.withCheckpoint(64 << 20, 100_000))) {
+            put(store, 1, 1, Order.SORTED); // With the next keys, this makes a table in level 1.
+            put(store, 0, KEYS / 11, Order.SORTED); // The last segment has few of them, so it would be a victim.
+            for (int key = 1; key < KEYS; key++) {
+                store.put(key(KEYS + key), value(key));
+            }
+            long tables = store.stats().tables();
+            AtomicBoolean choosing = new AtomicBoolean();
+            onClockOfMerger = () -> {
+                if (isCalledBy("Idleness") && !choosing.getAndSet(true)) {
+                    await(() -> store.stats().tables() > tables);
+                }
+            };
+            store.state().awaitMerged(); // Wakes the mergers.
+            await(choosing::get);
+            store.compact();
+            assertThat(choosing).isTrue();
+            assertThat(store.stats().movedBytes()).isZero();
+        }
+    }
+
+    /** A merger asks whether the store is idle after it has read the tables, and before it reads the segments. */
+    private static boolean isCalledBy(String className) {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> frame.getClassName().endsWith(className)));
     }
 }

@@ -156,10 +156,11 @@ final class Collector {
     /**
      * The next step, or null if there is nothing to do.
      *
+     * @param current returns the current tables
      * @param held ids of tables that must stay as they are
      * @param underWay true while another step runs; then no new pass starts
      */
-    synchronized @Nullable Compaction next(Levels tables, Set<Long> held, boolean underWay) {
+    synchronized @Nullable Compaction next(Supplier<Levels> current, Set<Long> held, boolean underWay) {
         if (cold != null && (isScarce() || !quiet.lasts())) {
             cold = null;
             victims = resting ? Set.of() : victims;
@@ -168,8 +169,10 @@ final class Collector {
         if (resting && underWay) { // One step at a time leaves a processor to clients.
             return null;
         }
+        Files files = files(current, this::worthMoving);
+        Levels tables = files.tables();
+        List<Collectable> segments = files.segments();
         covers.look(tables);
-        List<Collectable> segments = worthMoving();
         int most = isScarce() ? 1 : Integer.MAX_VALUE;
         CollectionStep next =
                 picker.pick(tables.infos(), segments, otherBytes(segments), victims, underWay ? 0 : most, held, hiding);
@@ -224,8 +227,20 @@ final class Collector {
     }
 
     /** Updates {@link #debt}. */
-    synchronized void look(Levels tables) {
-        debt = picker.debt(use(tables, readable()));
+    synchronized void look(Supplier<Levels> current) {
+        Files files = files(current, this::readable);
+        debt = picker.debt(use(files.tables(), files.segments()));
+    }
+
+    private record Files(Levels tables, List<Collectable> segments) {}
+
+    /** Reads tables and segments of one moment. Beside older tables, the segments of a new flush would look dead. */
+    private static Files files(Supplier<Levels> current, Supplier<List<Collectable>> segments) {
+        Files files;
+        do {
+            files = new Files(current.get(), segments.get());
+        } while (!files.tables().equals(current.get()));
+        return files;
     }
 
     /** How far collection is behind, from 0 (not at all) to 1. Segments that cannot be collected do not count. */

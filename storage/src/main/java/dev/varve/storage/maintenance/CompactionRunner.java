@@ -82,7 +82,7 @@ final class CompactionRunner {
             collector.rewritten(due.upper().getFirst(), due.level(), tables, result);
         }
         collector.merged(due, result, then);
-        collector.look(versions.current().tables());
+        collector.look(versions::tables);
         listener.compacted(
                 ticker.nanos() - begin,
                 due.inputBytes(),

@@ -137,7 +137,7 @@ public final class Compactor implements AutoCloseable {
     /** See {@link Flusher.FlushListener#flushed}. */
     void flushed(MergeResult written, double overwriting) {
         collector.flushed(written, overwriting);
-        collector.look(versions.current().tables());
+        collector.look(versions::tables);
         wake();
     }
 
@@ -363,7 +363,7 @@ public final class Compactor implements AutoCloseable {
     private @Nullable Compaction collection(Levels levels) {
         boolean alone = collector.isScarce() || picker.isDue(levels.infos());
         return collecting == 0 || (collecting < THREADS && !alone)
-                ? collector.next(levels, held(), collecting > 0)
+                ? collector.next(versions::tables, held(), collecting > 0)
                 : null;
     }
 

@@ -201,7 +201,7 @@ public final class Repairer implements Closeable {
         } finally {
             compactor.giveBack(claimed);
         }
-        collector.look(versions.current().tables());
+        collector.look(versions::tables);
     }
 
     private static List<TableInfo> inputs(Levels levels, long tableId) {

@@ -102,6 +102,11 @@ public final class VersionSet {
         return current;
     }
 
+    /** The tables of the current version. */
+    public Levels tables() {
+        return current.tables();
+    }
+
     /** Adds a user to the current version, who must {@link #release} it. */
     public Version acquire() {
         while (true) {
