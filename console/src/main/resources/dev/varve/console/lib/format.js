@@ -1,0 +1,37 @@
+// Numbers and times as text. A no-break space separates a number from its unit.
+
+/** @param {number} n */
+export const count = (n) => Math.round(n).toLocaleString('en-US');
+
+/** Rounds to about three digits. @param {number} n */
+export const decimal = (n) => (n >= 99.95 ? count(n) : String(+n.toFixed(n < 1 ? 2 : 1)));
+
+/** @param {number} n @param {string} noun */
+export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
+
+/** @param {number} bytes */
+export function size(bytes) {
+  const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const n = bytes / 1024 ** power;
+  return `${power && n < 99.95 ? n.toFixed(1) : count(n)}\xa0${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
+}
+
+/** @param {number} ms */
+export function duration(ms) {
+  /** @type {[number, number, string][]} */
+  const units = [[1728e5, 864e5, 'd'], [72e5, 36e5, 'h'], [12e4, 6e4, 'min'], [1e3, 1e3, 's']];
+  const [, length, unit] = units.find(([from]) => ms >= from) ?? [0, 1, 'ms'];
+  return `${length > 1e3 ? count(ms / length) : decimal(ms / length)}\xa0${unit}`;
+}
+
+/** @param {number} share from 0 to 1 */
+export const percent = (share) => `${share > 0 && share < 0.005 ? '<1' : Math.round(share * 100)}\xa0%`;
+
+/** Local date and time, such as 2026-12-23 10:00:00. @param {string | number} time */
+export const dateTime = (time) => new Date(time).toLocaleString('sv-SE');
+
+/** Such as "5 min ago" or "in 3 d". @param {string | number} time */
+export function relative(time) {
+  const ms = Math.round((Date.now() - new Date(time).getTime()) / 1000) * 1000;
+  return ms === 0 ? 'now' : ms > 0 ? `${duration(ms)} ago` : `in ${duration(-ms)}`;
+}
