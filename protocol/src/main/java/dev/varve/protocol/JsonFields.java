@@ -23,6 +23,9 @@ final class JsonFields {
 
     private static final JsonFactory FACTORY = new JsonFactory();
 
+    /** Stands for null in an array. JSON itself has no NaN. */
+    private static final Double NULL = Double.NaN;
+
     /** The values that are not null: each is a String, a Boolean, a Number, a List or a JsonFields. */
     private final Map<String, Object> values = new LinkedHashMap<>();
 
@@ -51,9 +54,7 @@ final class JsonFields {
             case START_ARRAY -> {
                 List<Object> elements = new ArrayList<>();
                 while (parser.nextToken() != JsonToken.END_ARRAY) {
-                    if (parser.currentToken() != JsonToken.VALUE_NULL) {
-                        elements.add(value(parser));
-                    }
+                    elements.add(parser.currentToken() == JsonToken.VALUE_NULL ? NULL : value(parser));
                 }
                 yield elements;
             }
@@ -123,7 +124,21 @@ final class JsonFields {
                 .toList();
     }
 
+    /** An array of numbers, with NaN for null; empty if it is missing. */
+    double[] decimals(String name) {
+        return arrayWithNulls(name).stream()
+                .mapToDouble(element ->
+                        cast(name, element, Number.class, "an array of numbers").doubleValue())
+                .toArray();
+    }
+
     private List<?> array(String name) {
+        return arrayWithNulls(name).stream()
+                .filter(element -> !NULL.equals(element))
+                .toList();
+    }
+
+    private List<?> arrayWithNulls(String name) {
         return cast(name, Objects.requireNonNullElse(values.get(name), List.of()), List.class, "an array");
     }
 

@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the fields of a small JSON object, without white space. A null value is written as {@code null}. */
@@ -59,6 +60,15 @@ final class JsonWriter {
 
     void texts(String name, List<String> values) {
         array(name, values, value -> JsonText.quote(json, value));
+    }
+
+    /** Writes an array of numbers, which the function gives as JSON. */
+    void literals(String name, int count, IntFunction<String> literal) {
+        name(name).append('[');
+        for (int i = 0; i < count; i++) {
+            json.append(i == 0 ? "" : ",").append(literal.apply(i));
+        }
+        json.append(']');
     }
 
     /** @param fields writes the fields of one element */

@@ -40,6 +40,14 @@ public final class Routes {
     public static final String DAMAGE = "/v1/admin/damage";
     public static final String SCRUB = "/v1/admin/scrub";
 
+    // ---- What servers do ----
+
+    public static final String HISTORY = "/v1/admin/history";
+    public static final String SLOW = "/v1/admin/slow";
+    public static final String TOP = "/v1/admin/top";
+    public static final String USAGE = "/v1/admin/usage";
+    public static final String FINDINGS = "/v1/admin/findings";
+
     // ---- The cluster ----
 
     public static final String CLUSTER = "/v1/cluster";

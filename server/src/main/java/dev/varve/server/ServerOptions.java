@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  *     listens on. If it listens on all addresses, null stands for the host that the other nodes use for this one
  * @param resp the address of the port for Redis clients; null for none
  * @param respOptions the options for Redis clients
+ * @param insight the options for slow requests and the console
  * @param nodeId the name of this node in {@code Varve-Leader}: letters, digits, {@code -}, {@code _} and {@code .}.
  *     Null for the name that was chosen when the store was created
  * @param cluster the settings of the cluster; null for a single server
@@ -53,6 +54,7 @@ public record ServerOptions(
         @Nullable String advertisedHttp,
         ClusterSettings.@Nullable Address resp,
         RespOptions respOptions,
+        InsightOptions insight,
         @Nullable String nodeId,
         @Nullable ClusterSettings cluster,
         StoreOptions store,
@@ -181,6 +183,7 @@ public record ServerOptions(
         private @Nullable String advertisedHttp;
         private ClusterSettings.@Nullable Address resp;
         private RespOptions respOptions = RespOptions.DEFAULT;
+        private InsightOptions insight = InsightOptions.DEFAULT;
         private @Nullable String nodeId;
         private @Nullable ClusterSettings cluster;
         private StoreOptions store = StoreOptions.defaults();
@@ -223,6 +226,12 @@ public record ServerOptions(
         /** Sets the options for Redis clients. */
         public Builder respOptions(RespOptions options) {
             respOptions = options;
+            return this;
+        }
+
+        @CanIgnoreReturnValue
+        public Builder insight(InsightOptions options) {
+            insight = options;
             return this;
         }
 
@@ -334,6 +343,7 @@ public record ServerOptions(
                     advertisedHttp,
                     resp,
                     respOptions,
+                    insight,
                     nodeId,
                     cluster,
                     store,

@@ -56,7 +56,7 @@ public final class HttpListener {
             InstantSource wallClock) {
         this.options = options;
         listened = address;
-        server = new ServerContext(limits, reads, loops.network(), security);
+        server = new ServerContext(limits, reads, loops.network(), security, options.insight().console());
         for (EventLoopContext loop : loops.all()) {
             HeadWriter writer = new HeadWriter();
             writer.setTime(wallClock.millis());

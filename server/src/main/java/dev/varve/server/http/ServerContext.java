@@ -23,13 +23,20 @@ final class ServerContext extends PortContext {
 
     private final ReadPool readPool;
     private final NetworkContext network;
+    private final boolean console;
     private volatile HostCheck hostCheck = HostCheck.NONE;
     private volatile boolean warmingUp;
 
-    ServerContext(SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security) {
+    ServerContext(SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security, boolean console) {
         super(limits, security);
         this.readPool = readPool;
         this.network = network;
+        this.console = console;
+    }
+
+    /** Returns whether the console is served. */
+    boolean console() {
+        return console;
     }
 
     /** Follows the changes of keys. The store must be open; see {@link #awaited}. */
