@@ -208,6 +208,22 @@ final class AnswerWriter {
         return withBody(allocator, request, body);
     }
 
+    /**
+     * Encodes an answer that a browser may keep, but must revalidate before each use.
+     *
+     * @param headers whole header lines, without {@code Content-Length}
+     */
+    ByteBuf revalidated(
+            ByteBufAllocator allocator, Request request, boolean close, int status, String headers, byte[] body) {
+        head.beginRevalidated(status);
+        head.append(ascii(headers));
+        if (status != 304) {
+            head.contentLength(body.length);
+        }
+        head.end(request, close);
+        return withBody(allocator, request, body);
+    }
+
     /** 200 with JSON that has a revision, by which a client can make a change conditional. */
     ByteBuf document(ByteBufAllocator allocator, Request request, boolean close, long revision, byte[] json) {
         head.begin(200);

@@ -35,6 +35,7 @@ final class HeadWriter {
     private static final byte[] CONTENT_TYPE = ascii("Content-Type: ");
     // The next read may find another value, and a proxy must not change the bytes, for example by compression.
     private static final byte[] CACHE_CONTROL = ascii("Cache-Control: no-store, no-transform\r\n");
+    private static final byte[] REVALIDATE = ascii("Cache-Control: no-cache\r\n");
     private static final byte[] ETAG = ascii("ETag: \"");
     private static final byte[] ETAG_END = ascii("\"\r\n");
     private static final byte[] LINE_END = ascii("\r\n");
@@ -103,6 +104,18 @@ final class HeadWriter {
 
     /** Starts a head with the status line and the common headers. */
     void begin(int status) {
+        statusLine(status);
+        append(common);
+    }
+
+    /** Starts the head of an answer that a browser may keep, but must revalidate before each use. */
+    void beginRevalidated(int status) {
+        statusLine(status);
+        append(dateLine);
+        append(REVALIDATE);
+    }
+
+    private void statusLine(int status) {
         length = 0;
         append(
                 switch (status) {
@@ -111,7 +124,6 @@ final class HeadWriter {
                     case 304 -> NOT_MODIFIED;
                     default -> ascii("HTTP/1.1 " + status + " " + reason(status) + "\r\n");
                 });
-        append(common);
     }
 
     void tags(KeyTags key) {
@@ -220,6 +232,8 @@ final class HeadWriter {
 
     private static String reason(int status) {
         return switch (status) {
+            case 206 -> "Partial Content";
+            case 302 -> "Found";
             case 400 -> "Bad Request";
             case 401 -> "Unauthorized";
             case 403 -> "Forbidden";
@@ -231,6 +245,7 @@ final class HeadWriter {
             case 412 -> "Precondition Failed";
             case 413 -> "Content Too Large";
             case 414 -> "URI Too Long";
+            case 416 -> "Range Not Satisfiable";
             case 417 -> "Expectation Failed";
             case 422 -> "Unprocessable Content";
             case 429 -> "Too Many Requests";

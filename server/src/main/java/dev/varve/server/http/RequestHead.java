@@ -56,6 +56,7 @@ record RequestHead(
 
     private static final String REMEDY = "Send a valid HTTP/1.1 request (RFC 9112). The connection is closed.";
     private static final String FETCH_SITE = "Sec-Fetch-Site";
+    private static final String REQUESTED_WITH = "X-Requested-With";
 
     /**
      * Creates the head from Netty's decoded request. Refuses ambiguous requests that Netty accepts: a missing, repeated
@@ -246,7 +247,8 @@ record RequestHead(
      * Returns whether a browser sent the request for a page of another site. Before a PUT or DELETE for such a page, a
      * browser sends a preflight request, which this server refuses. Before a plain POST it sends none. Browsers send
      * {@code Sec-Fetch-Site} only to servers on the same machine or behind TLS; for other servers {@code Origin}
-     * decides.
+     * decides. A proxy may have changed {@code Host}, so {@code X-Requested-With} overrules {@code Origin}: a page of
+     * another site cannot send that header without a preflight request.
      */
     private static boolean isFromOtherSite(HttpHeaders headers) {
         String site = headers.get(FETCH_SITE);
@@ -255,6 +257,7 @@ record RequestHead(
         }
         String origin = headers.get(HttpHeaderNames.ORIGIN);
         return origin != null
+                && !headers.contains(REQUESTED_WITH)
                 && !origin.substring(origin.indexOf("://") + 1)
                         .equalsIgnoreCase("//" + headers.get(HttpHeaderNames.HOST));
     }
