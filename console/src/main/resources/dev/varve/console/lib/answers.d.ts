@@ -1,0 +1,138 @@
+// The answers of the server, as docs/reference/http-admin.md describes them. Only the type checker reads this file.
+
+export interface Reports<T> {
+  nodes: (T & { node: string })[];
+  missing: { node: string; reason: string }[];
+}
+
+export interface Member {
+  id: string;
+  http: string | null;
+  role: string;
+  voter: boolean;
+  learner: boolean;
+  reachable: boolean;
+  lag: number;
+  trouble: string | null;
+  version: string | null;
+}
+
+export interface Cluster {
+  cluster: string | null;
+  node: string;
+  leader: string | null;
+  term: number;
+  level: number;
+  oldestVersion: string;
+  members: Member[];
+  certificates: { id: string; port: string; expires: string; expired: boolean }[];
+}
+
+export interface Comparison {
+  equal: boolean | null;
+  revision: number | null;
+  nodes: { id: string; entries: number | null; digest: string | null; trouble: string | null }[];
+  differences: { id: string; start: string; end: string }[];
+}
+
+export interface Finding {
+  id: string;
+  severity: string;
+  node: string | null;
+  message: string;
+  remedy: string;
+}
+
+export interface Findings {
+  findings: Finding[];
+  nodes: { node: string; freeBytes: number | null; totalBytes: number | null; syncMicros: number | null }[];
+}
+
+export interface HistoryReport {
+  stepSeconds: number;
+  times: number[];
+  series: { name: string; values: (number | null)[] }[];
+}
+
+/** The values of all series of one node at one time. */
+export type Sample = Record<string, number | null>;
+
+export interface Line {
+  label: string;
+  values: (number | null)[];
+  /** The number of a colour of the style sheet. */
+  color: number;
+  dashed?: boolean;
+}
+
+export interface Load {
+  reads: number;
+  writes: number;
+  readBytes: number;
+  writtenBytes: number;
+}
+
+export interface Busy extends Load {
+  name?: string;
+  name64?: string;
+  hidden?: boolean;
+  cut?: boolean;
+}
+
+export type BusyList = 'keys' | 'prefixes' | 'users' | 'clients';
+
+export interface Top {
+  windows: (Load & Record<BusyList, Busy[]> & { seconds: number; coveredMillis: number })[];
+}
+
+export interface SlowRequest {
+  id: number;
+  node: string;
+  time: string;
+  micros: number;
+  protocol: string;
+  operation: string;
+  user: string | null;
+  client: string;
+  requestBytes: number;
+  answerBytes: number;
+  outcome: string;
+  stages: { stage: string; micros: number }[];
+  gcPauseMicros: number;
+}
+
+export interface Slow {
+  thresholdMicros: number;
+  total: number;
+  requests: SlowRequest[];
+}
+
+export interface Space {
+  keys: number;
+  bytes: number;
+  estimated: boolean;
+}
+
+export interface Usage extends Space {
+  complete: boolean;
+  omitted: number;
+  children: Space[];
+}
+
+export interface Damage {
+  running: boolean;
+  passes: number;
+  files: number;
+  bytes: number;
+  found: number;
+  repaired: number;
+  damages: { file: string; offset: number; reason: string }[];
+}
+
+export interface Backups {
+  backup?: string;
+  archive?: string;
+  verified?: string;
+  periods?: { from: string; to: string }[];
+  backups?: { time: string; spoiled: boolean }[];
+}

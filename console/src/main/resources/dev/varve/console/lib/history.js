@@ -1,0 +1,59 @@
+// The series of all nodes. After the first answer, only new values are fetched.
+/** @import { HistoryReport, Reports, Sample } from './answers.js' */
+
+export class History {
+  /** @type {Map<string, Map<number, Sample>>} */
+  nodes = new Map();
+  /** The times of the period, in seconds. @type {number[]} */
+  times = [];
+  /** @type {Reports<HistoryReport>['missing']} */
+  missing = [];
+  /** @type {number | undefined} */
+  #after;
+  #answered = '';
+
+  /** @param {import('./view.js').View} view @param {boolean} [day] */
+  constructor(view, day) {
+    this.view = view;
+    this.day = day;
+  }
+
+  async refresh() {
+    const after = this.#after;
+    /** @type {Reports<HistoryReport>} */
+    const { nodes, missing } = await this.view.get('v1/admin/history', { nodes: 'all', period: this.day && '1d', after });
+    const [step, length] = this.day ? [60, 1440] : [2, 300];
+    const ends = nodes.flatMap(({ node, times, series }) => {
+      const samples = this.nodes.get(node) ?? new Map();
+      times.forEach((time, i) => samples.set(time, Object.fromEntries(series.map((s) => [s.name, s.values[i]]))));
+      this.nodes.set(node, samples);
+      for (const time of [...samples.keys()].sort((a, b) => b - a).slice(length + 30)) samples.delete(time);
+      return samples.size ? Math.max(...samples.keys()) : [];
+    });
+    const names = nodes.map((n) => n.node);
+    this.nodes = new Map([...this.nodes].filter(([name]) => names.includes(name) || missing.some((m) => m.node === name))
+      .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
+    // Sums are complete only up to the time that all nodes have reached, unless one of them is far behind.
+    const end = ends.length ? Math.max(Math.min(...ends), Math.max(...ends) - 2 * step) : Date.now() / 1000;
+    this.times = Array.from({ length }, (_, i) => end - (length - 1 - i) * step);
+    // A node that is back may have values from before `after`.
+    this.#after = ends.length && (!after || this.#answered === names.sort().join()) ? Math.min(...ends) : undefined;
+    this.#answered = names.sort().join();
+    this.missing = missing;
+  }
+
+  /** The newest values of a node, unless it is missing. @param {string} node @returns {Sample} */
+  last(node) {
+    const samples = this.missing.some((m) => m.node === node) ? undefined : this.nodes.get(node);
+    return samples?.get(Math.max(...samples.keys())) ?? {};
+  }
+
+  /** The sum or maximum of series over nodes. @param {string[]} nodes @param {string} names @param {boolean} [max] */
+  values(nodes, names, max) {
+    const series = names.split(' ');
+    return this.times.map((time) => {
+      const known = nodes.flatMap((node) => series.flatMap((name) => this.nodes.get(node)?.get(time)?.[name] ?? []));
+      return known.length ? known.reduce((a, b) => (max ? Math.max(a, b) : a + b)) : null;
+    });
+  }
+}

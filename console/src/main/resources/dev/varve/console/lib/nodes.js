@@ -1,0 +1,36 @@
+// What several pages say about nodes.
+import { h } from './dom.js';
+import { duration } from './format.js';
+import { badge, note } from './ui.js';
+/** @import { Cluster, Finding, Member, Reports } from './answers.js' */
+
+/** @template T @param {T | null | undefined} value @param {(value: T) => string} format */
+export const known = (value, format) => (value === null || value === undefined ? '–' : format(value));
+
+/** @param {number} n */
+export const micros = (n) => duration(n / 1000);
+
+/** A bar of shares, each with the number of its colour. @param {...number[]} parts */
+export const bar = (...parts) => h('div', 'bar', parts.map(([share, color]) =>
+  share > 0 && h('span', { style: { width: `${share * 100}%`, '--color': `var(--c${color})` } })));
+
+/** @param {Cluster} cluster @param {Member} member */
+export function role(cluster, member) {
+  if (!member.reachable) return badge('bad', 'unreachable');
+  if (!cluster.cluster) return badge('good', 'single server');
+  if (member.id === cluster.leader) return badge('good', 'leader');
+  if (!member.voter) return badge('', member.learner ? 'learner' : 'joining');
+  return badge(member.role === 'follower' ? '' : 'warn', member.role);
+}
+
+/** @param {Reports<unknown>['missing']} missing */
+export const absent = (missing) => missing.length > 0 && note('warn', 'No data from ', missing.map(({ node, reason }) =>
+  `${node} (${{ silent: 'no answer', older: 'older version' }[reason] ?? reason})`).join(', '), '.');
+
+/** @param {Finding} finding */
+export const tone = ({ severity }) => (severity === 'error' ? 'bad' : severity === 'note' ? '' : 'warn');
+
+/** @param {Finding[]} list */
+export const findings = (list) => list.map((f) => h('div', { class: 'finding', key: `${f.id} ${f.node}` },
+  badge(tone(f), f.severity), h('div', null, h('p', null, f.message),
+    h('p', 'muted', f.remedy.split(/\B'([^']+)'\B/).map((part, i) => (i % 2 ? h('code', null, part) : part))))));

@@ -1,0 +1,133 @@
+// Cluster: the nodes, and changes of the members.
+import { json } from '../lib/api.js';
+import { h, render } from '../lib/dom.js';
+import { count, dateTime, plural, relative, size } from '../lib/format.js';
+import { bar, findings, known, micros, role, tone } from '../lib/nodes.js';
+import { may, needs } from '../lib/session.js';
+import { badge, button, card, dialog, empty, facts, field, note, problem, table, toast } from '../lib/ui.js';
+/** @import { Cluster, Comparison, Findings, Member } from '../lib/answers.js' */
+
+export const right = 'monitor';
+
+/** @param {string} path @param {import('../lib/api.js').Query} query @param {string[]} words */
+const change = (path, query, words, method = 'POST') =>
+  ({ call: { method, path: `v1/cluster/${path}`, query }, varve: ['cluster', ...words] });
+
+/** @param {Comparison} c */
+const comparison = (c) => (c.nodes.length ? [
+  c.equal ? note('good', `All nodes have the same data as of revision ${c.revision}.`)
+    : note('bad', c.differences.length ? 'The nodes differ.' : 'Not all nodes could be compared.'),
+  table('Comparison', [['Node', (n) => n.id], ['Digest', (n) => n.trouble ?? h('code', null, n.digest)],
+    ['Entries', (n) => known(n.entries, count), 'num']], c.nodes),
+  c.differences.map((d) => h('p', null, `${d.id} differs from key ${d.start} up to ${d.end} (hexadecimal).`)),
+] : empty('This node has made no comparison since its start.'));
+
+/** @param {import('../lib/view.js').View} view */
+export function show(view) {
+  const [picture, compared] = [h('div', 'stack'), h('div', 'stack')];
+  view.root.append(picture, compared);
+  /** @type {Findings | undefined} */
+  let found;
+  /** @type {Cluster | undefined} */
+  let cluster;
+  let changed = 0;
+
+  /** @param {Parameters<typeof dialog>[0]} options @param {string} done */
+  async function act(options, done) {
+    if (!await dialog({ ...options, run: ({ call }) => json(call) })) return;
+    toast(done);
+    changed = Date.now();
+    refresh();
+  }
+
+  function add() {
+    const id = h('input', { required: true, spellcheck: 'false', autocapitalize: 'off' });
+    const learner = h('input', { type: 'checkbox' });
+    return act({ title: 'Add a node', submit: 'Add', body: [
+      h('p', null, 'Start the node with an empty directory, a new --node-id, and a member in --peers.'),
+      field('Node id', id), h('label', 'row', learner, 'As a learner, which has all data but does not vote')],
+    action: () => change('members', { id: id.value.trim(), learner: learner.checked },
+      ['add', id.value.trim(), ...(learner.checked ? ['--learner'] : [])]),
+    }, 'The node may join now. It becomes a member when it has caught up.');
+  }
+
+  /** @param {Cluster} c @param {Member} m */
+  function actions(c, m) {
+    const { id } = m;
+    const voters = c.members.filter((v) => v.voter && v !== m);
+    const running = voters.filter((v) => v.reachable).length;
+    /** @param {string} submit @param {string} title @param {import('../lib/dom.js').Child} text @param {ReturnType<change>} action */
+    const offer = (submit, title, text, action, danger = false) => h('button', {
+      key: submit, class: danger ? 'small danger' : 'small', 'aria-label': `${submit}: ${id}`,
+      onclick: () => act({ title, submit, danger, body: h('div', 'stack', text), action: () => action }, `Sent: ${title}.`),
+    }, submit);
+    return h('div', 'row',
+      m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
+        'Writes wait for a moment during the election.', change('transfer-leadership', { to: id }, ['transfer', id])),
+      m.learner && offer('Promote', `Promote ${id}`, 'The learner then votes, and counts in the majority.',
+        change(`members/${encodeURIComponent(id)}/promote`, {}, ['promote', id])),
+      voters.length > 0 && offer('Remove', `Remove ${id}`, [
+        h('p', null, `${plural(voters.length, 'voter')} will remain. To join again, ${id} needs an empty directory.`),
+        running * 2 <= voters.length && note('bad', 'Too few of them are reachable: the cluster would stop.'),
+        id === c.node && note('warn', 'This node serves the console. Continue on another node afterwards.'),
+      ], change('members', { id }, ['remove', id], 'DELETE'), true));
+  }
+
+  /** @param {Cluster} c @param {Member} m */
+  function node(c, m) {
+    const { freeBytes, totalBytes, syncMicros } = found?.nodes.find((n) => n.node === m.id) ?? {};
+    const [worst] = found?.findings.filter((f) => f.node === m.id && tone(f)) ?? [];
+    return h('li', { key: m.id, class: m.id === c.leader ? 'leader' : m.reachable ? '' : 'away' }, h('div', 'card',
+      h('div', null, h('div', 'head', h('h2', null, m.id), role(c, m)),
+        h('small', null, m.http, m.id === c.node && ' · serves this console')),
+      facts([['Lag', m.reachable ? count(m.lag) : '–'], ['Fsync', known(syncMicros, micros)],
+        ['Version', m.version ?? '–']]),
+      !!totalBytes && h('div', null, bar([1 - Number(freeBytes) / totalBytes, 0]),
+        h('small', null, `Disk: ${size(Number(freeBytes))} free of ${size(totalBytes)}`)),
+      worst ? note(tone(worst), worst.message) : m.trouble && note('warn', m.trouble),
+      c.cluster && may('admin') && actions(c, m)));
+  }
+
+  function draw() {
+    const c = cluster;
+    if (!c) return;
+    const voters = c.members.filter((m) => m.voter);
+    const spare = voters.filter((m) => m.reachable).length - (voters.length >> 1) - 1;
+    const general = found?.findings.filter((f) => !f.node && tone(f)) ?? [];
+    render(view.tools, c.cluster && may('admin') && button('Add a node', add, 'primary'));
+    render(picture, c.cluster && !c.leader && note('bad', 'The cluster has no leader.'),
+      h('div', 'card', facts([['Cluster', c.cluster ?? 'none'],
+        !!c.cluster && ['Voters', `${voters.length}, of which ${Math.max(0, spare)} more may fail`],
+        !!c.cluster && ['Term', count(c.term)], ['Level', `${c.level}, needs version ${c.oldestVersion}`]]),
+      findings(general)),
+      h('ul', { class: c.leader ? 'nodes led' : 'nodes', 'aria-label': 'Nodes' },
+        [...c.members].sort((a, b) => +(b.id === c.leader) - +(a.id === c.leader)).map((m) => node(c, m))),
+      !c.cluster ? empty('This is a single server. To found a cluster with its data, restart it with --raft, --peers '
+        + 'and --bootstrap.') : !may('admin') && needs('admin', 'Changing or comparing the nodes'),
+      c.certificates.length > 0 && card('Certificates', null, table('Certificates', [
+        ['Node', (t) => t.id], ['Port', (t) => t.port], ['Valid until', (t) => dateTime(t.expires), 'time wide'],
+        ['Expires', (t) => (t.expired ? badge('bad', 'expired') : relative(t.expires))]], c.certificates)));
+  }
+
+  /** @param {import('../lib/dom.js').Child} content */
+  const drawCompared = (content) => render(compared, card('Comparison of the data',
+    may('admin') && button('Compare', () => dialog({
+      title: 'Compare the nodes', submit: 'Compare',
+      body: h('p', null, 'Each node reads all its data. That can take minutes. Reads and writes continue.'),
+      action: () => change('compare', { timeout: '10m' }, ['verify', '--timeout', '10m']),
+      run: ({ call }) => {
+        drawCompared(empty('Comparing…'));
+        json(call).then(comparison, problem).then(drawCompared);
+      },
+    })), h('div', { class: 'stack', role: 'status' }, content)));
+
+  const refresh = view.poll(async () => {
+    cluster = await view.get('v1/cluster');
+    draw();
+    if (cluster?.cluster && !compared.firstChild) drawCompared(comparison(await view.get('v1/cluster/digests')));
+  }, () => (Date.now() - changed < 6000 ? 500 : 3000));
+  view.poll(async () => {
+    found = await view.get('v1/admin/findings', { nodes: 'all' });
+    draw();
+  }, 6000);
+}

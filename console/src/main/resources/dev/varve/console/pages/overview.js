@@ -1,0 +1,99 @@
+// Overview: health, charts, nodes and findings.
+import { chart } from '../lib/chart.js';
+import { h, render } from '../lib/dom.js';
+import { count, decimal, duration, percent, plural, size } from '../lib/format.js';
+import { History } from '../lib/history.js';
+import { absent, findings, known, micros, role, tone } from '../lib/nodes.js';
+import { card, empty, table } from '../lib/ui.js';
+/** @import { Cluster, Finding, Findings } from '../lib/answers.js' */
+
+export const right = 'monitor';
+
+/** @param {number} n */
+const time = (n) => duration(n * 1000);
+
+/**
+ * Title, format, least top of the axis, and series. One series gets a line for each node.
+ * @type {[string, (n: number) => string, number, string | Record<string, string>][]}
+ */
+const CHARTS = [
+  ['Requests per second', decimal, 4,
+    { Reads: 'reads', Puts: 'puts', Ranges: 'ranges', 'Other writes': 'increments batches deletes' }],
+  ['Latency', time, 0.001,
+    { 'Read p99': 'readP99', 'Write p99': 'writeP99', 'Read p50': 'readP50', 'Write p50': 'writeP50' }],
+  ['Errors per second', decimal, 1, { 'Wrong or forbidden': 'refusals', 'Server errors': 'errors' }],
+  ['Fsync, p99', time, 0.001, 'fsyncP99'],
+  ['Lag in log entries', count, 4, 'lag'],
+  ['Connections', count, 4, 'connections'],
+  ['Data on disk', size, 4096, { Live: 'liveBytes', Files: 'fileBytes' }],
+  ['Memory', size, 4096, 'residentBytes'],
+  ['Processor', percent, 0.2, 'processor'],
+];
+
+/** @param {Cluster} cluster @param {Finding[]} found @returns {[string, string, string?]} */
+function health({ cluster, leader, members }, found) {
+  const [first, ...more] = found.filter(tone);
+  const away = members.find((m) => !m.reachable);
+  if (cluster && !leader) return ['bad', 'The cluster has no leader, so it takes no writes.'];
+  if (first) return [tone(first), first.message, more.length ? `And ${plural(more.length, 'more problem')}.` : ''];
+  if (away) return ['warn', `${away.id} is not reachable.`];
+  return ['good', cluster ? `The cluster is healthy: ${plural(members.length, 'node')}, and ${leader} leads.`
+    : 'The server is healthy.'];
+}
+
+/** @param {import('../lib/view.js').View} view */
+export function show(view) {
+  const [top, bottom] = [h('div', 'stack'), h('div', 'stack')];
+  const charts = CHARTS.map(([title, format, least]) => chart(title, format, view.signal, least));
+  const histories = [new History(view), new History(view, true)];
+  const history = () => histories[+(view.text('period') === '1d')];
+  /** @type {Cluster | undefined} */
+  let cluster;
+  /** @type {Findings | undefined} */
+  let found;
+  view.root.append(top, h('div', 'grid charts', charts.map((c) => c.element)), bottom);
+
+  function describe() {
+    const [c, f, past] = [cluster, found, history()];
+    render(view.tools, past.nodes.size > 1 && view.tabs('node', [['', 'All nodes'], ...[...past.nodes.keys()]
+      .map((name) => [name, name])]), view.tabs('period', [['10m', '10 minutes'], ['1d', '1 day']]));
+    if (!c || !f) return;
+    const [style, sentence, more] = health(c, f.findings);
+    const measured = (/** @type {string} */ id) => f.nodes.find((n) => n.node === id);
+    const onclick = () => /** @type {HTMLElement} */ (bottom.lastChild).scrollIntoView();
+    render(top, h('div', `note head health ${style}`, h('p', { role: 'status' }, sentence, ' ', more),
+      f.findings.some(tone) && h('button', { class: 'small', onclick }, 'Show the remedy')), absent(past.missing));
+    render(bottom, card('Nodes', null, table('Nodes', [
+      ['Node', (m) => [h('b', null, m.id), m.trouble && h('p', 'muted', m.trouble)]],
+      ['Role', (m) => role(c, m)],
+      ['Version', (m) => m.version, 'wide'],
+      ['Requests', (m) => known(past.last(m.id).requests, (n) => `${decimal(n)}\xa0/s`), 'num wide'],
+      ['Lag', (m) => (m.reachable ? count(m.lag) : '–'), 'num wide'],
+      ['Fsync', (m) => known(measured(m.id)?.syncMicros, micros), 'num'],
+      ['Free disk', (m) => known(measured(m.id)?.freeBytes, size), 'num'],
+    ], c.members, (m) => m.id)),
+    card('Findings', null, f.findings.length ? findings(f.findings) : empty('The checks found no problem.')));
+  }
+
+  function draw() {
+    const past = history();
+    const all = [...past.nodes.keys()];
+    const nodes = all.includes(view.text('node')) ? [view.text('node')] : all;
+    CHARTS.forEach(([, format, , series], i) => charts[i].draw(past.times, typeof series === 'string'
+      ? nodes.map((node) => ({ label: node, color: all.indexOf(node), values: past.values([node], series) }))
+      : Object.entries(series).map(([label, names], n) => ({
+        label, color: format === time ? n % 2 : n, dashed: names.endsWith('P50'),
+        values: past.values(nodes, names, format !== decimal),
+      }))));
+    describe();
+  }
+
+  view.onchange = view.poll(async () => {
+    await history().refresh();
+    draw();
+  }, () => (history().day ? 30000 : 4000));
+  view.poll(async () => {
+    [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);
+    describe();
+  }, 5000);
+}

@@ -1,0 +1,69 @@
+// Storage: space by prefix and by node, damage, and backups.
+import { json } from '../lib/api.js';
+import { dot } from '../lib/chart.js';
+import { h, render } from '../lib/dom.js';
+import { count, plural, size } from '../lib/format.js';
+import { History } from '../lib/history.js';
+import { absent, bar, findings, known, tone } from '../lib/nodes.js';
+import { may, needs } from '../lib/session.js';
+import { button, card, dialog, facts, note, table } from '../lib/ui.js';
+import { backups } from './storage/backups.js';
+import { space } from './storage/space.js';
+/** @import { Damage, Findings } from '../lib/answers.js' */
+
+export const right = 'monitor';
+
+/** @param {History} history */
+function disks(history) {
+  const rows = [...history.nodes.keys()].map((node) => {
+    const { liveBytes: live, fileBytes: files, freeBytes: free } = history.last(node);
+    return { node, live, free, dead: typeof files === 'number' ? Math.max(0, files - Number(live)) : null };
+  });
+  const most = Math.max(1, ...rows.map((r) => (r.live ?? 0) + (r.dead ?? 0)));
+  return card('Live and dead bytes', h('div', 'legend', h('span', null, dot(0), 'Live'), h('span', null, dot(4), 'Dead')),
+    absent(history.missing), table('Live and dead bytes', [
+      ['Node', (r) => [r.node, bar([Number(r.live) / most, 0], [Number(r.dead) / most, 4])], 'name'],
+      ['Live', (r) => known(r.live, size), 'num'], ['Dead', (r) => known(r.dead, size), 'num'],
+      ['Free disk', (r) => known(r.free, size), 'num']], rows, (r) => r.node),
+    h('small', null, 'Dead bytes are old values and the log. The server reclaims them by itself.'));
+}
+
+/** @param {import('../lib/view.js').View} view */
+export function show(view) {
+  const [warnings, files, damage] = [h('div', 'stack'), h('div', 'grid'), h('div', 'grid')];
+  const history = new History(view);
+  const [prefixes, restorable] = [space(view), backups(view)];
+  view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage), restorable.element);
+  view.onchange = () => {
+    prefixes.update();
+    restorable.update();
+  };
+  let running = false;
+
+  const scrub = () => dialog({
+    title: 'Scrub the files', submit: 'Scrub',
+    body: h('p', null, 'The node that serves this console verifies all its checksums in the background.'),
+    action: () => ({ call: { method: 'POST', path: 'v1/admin/scrub' }, varve: ['scrub'] }),
+    run: ({ call }) => json(call).then(refresh),
+  });
+  const refresh = view.poll(async () => {
+    /** @type {Damage} */
+    const d = await view.get('v1/admin/damage');
+    running = d.running;
+    render(damage, card('Damage on this node', may('admin') && button('Scrub', scrub),
+      d.damages.length ? [note('bad', `The files have ${plural(d.damages.length, 'damaged place')}.`),
+        table('Damage', [['File', (p) => p.file, 'mono'], ['Offset', (p) => count(p.offset), 'num'],
+          ['Reason', (p) => p.reason]], d.damages)] : note('good', 'No damage is known.'),
+      facts([['Scrubs', count(d.passes)], ['Found', count(d.found)], ['Repaired', count(d.repaired)],
+        (running || d.passes > 0) && [running ? 'Scrubbing' : 'Last scrub',
+          `${plural(d.files, 'file')}, ${size(d.bytes)}`]]), !may('admin') && needs('admin', 'A scrub')));
+  }, () => (running ? 1000 : 10000));
+  view.poll(async () => {
+    await history.refresh();
+    render(files, disks(history));
+    /** @type {Findings} */
+    const found = await view.get('v1/admin/findings', { nodes: 'all' });
+    const list = found.findings.filter((f) => tone(f) && /disk|space|damage|backup|archive/.test(f.id));
+    render(warnings, list.length > 0 && h('div', 'card', findings(list)));
+  }, () => ([...history.nodes.values()].some((samples) => samples.size) ? 10000 : 2000));
+}
