@@ -20,8 +20,9 @@ export class History {
 
   async refresh() {
     const after = this.#after;
+    const period = this.day && '1d';
     /** @type {Reports<HistoryReport>} */
-    const { nodes, missing } = await this.view.get('v1/admin/history', { nodes: 'all', period: this.day && '1d', after });
+    const { nodes, missing } = await this.view.get('v1/admin/history', { nodes: 'all', period, after });
     const [step, length] = this.day ? [60, 1440] : [2, 300];
     const ends = nodes.flatMap(({ node, times, series }) => {
       const samples = this.nodes.get(node) ?? new Map();
@@ -30,15 +31,15 @@ export class History {
       for (const time of [...samples.keys()].sort((a, b) => b - a).slice(length + 30)) samples.delete(time);
       return samples.size ? Math.max(...samples.keys()) : [];
     });
-    const names = nodes.map((n) => n.node);
-    this.nodes = new Map([...this.nodes].filter(([name]) => names.includes(name) || missing.some((m) => m.node === name))
+    const answered = nodes.map((n) => n.node).sort().join();
+    this.nodes = new Map([...this.nodes].filter(([name]) => [...nodes, ...missing].some((n) => n.node === name))
       .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
     // Sums are complete only up to the time that all nodes have reached, unless one of them is far behind.
     const end = ends.length ? Math.max(Math.min(...ends), Math.max(...ends) - 2 * step) : Date.now() / 1000;
     this.times = Array.from({ length }, (_, i) => end - (length - 1 - i) * step);
     // A node that is back may have values from before `after`.
-    this.#after = ends.length && (!after || this.#answered === names.sort().join()) ? Math.min(...ends) : undefined;
-    this.#answered = names.sort().join();
+    this.#after = ends.length && (!after || this.#answered === answered) ? Math.min(...ends) : undefined;
+    this.#answered = answered;
     this.missing = missing;
   }
 

@@ -90,7 +90,7 @@ export class View {
       if (due || pause) timer = setTimeout(run, due ? 0 : pause);
     };
     document.addEventListener('visibilitychange', () => due && run(), { signal: this.signal });
-    run();
+    queueMicrotask(run);
     return run;
   }
 }

@@ -6,6 +6,7 @@ import { bar, findings, known, micros, role, tone } from '../lib/nodes.js';
 import { may, needs } from '../lib/session.js';
 import { badge, button, card, dialog, empty, facts, field, note, problem, table, toast } from '../lib/ui.js';
 /** @import { Cluster, Comparison, Findings, Member } from '../lib/answers.js' */
+/** @import { Child } from '../lib/dom.js' */
 
 export const right = 'monitor';
 
@@ -56,10 +57,11 @@ export function show(view) {
     const { id } = m;
     const voters = c.members.filter((v) => v.voter && v !== m);
     const running = voters.filter((v) => v.reachable).length;
-    /** @param {string} submit @param {string} title @param {import('../lib/dom.js').Child} text @param {ReturnType<change>} action */
+    /** @param {string} submit @param {string} title @param {Child} text @param {ReturnType<typeof change>} action */
     const offer = (submit, title, text, action, danger = false) => h('button', {
       key: submit, class: danger ? 'small danger' : 'small', 'aria-label': `${submit}: ${id}`,
-      onclick: () => act({ title, submit, danger, body: h('div', 'stack', text), action: () => action }, `Sent: ${title}.`),
+      onclick: () => act({ title, submit, danger, body: h('div', 'stack', text), action: () => action },
+        `${title}: accepted.`),
     }, submit);
     return h('div', 'row',
       m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
@@ -109,7 +111,7 @@ export function show(view) {
         ['Expires', (t) => (t.expired ? badge('bad', 'expired') : relative(t.expires))]], c.certificates)));
   }
 
-  /** @param {import('../lib/dom.js').Child} content */
+  /** @param {Child} content */
   const drawCompared = (content) => render(compared, card('Comparison of the data',
     may('admin') && button('Compare', () => dialog({
       title: 'Compare the nodes', submit: 'Compare',

@@ -20,7 +20,8 @@ function disks(history) {
     return { node, live, free, dead: typeof files === 'number' ? Math.max(0, files - Number(live)) : null };
   });
   const most = Math.max(1, ...rows.map((r) => (r.live ?? 0) + (r.dead ?? 0)));
-  return card('Live and dead bytes', h('div', 'legend', h('span', null, dot(0), 'Live'), h('span', null, dot(4), 'Dead')),
+  return card('Live and dead bytes',
+    h('div', 'legend', h('span', null, dot(0), 'Live'), h('span', null, dot(4), 'Dead')),
     absent(history.missing), table('Live and dead bytes', [
       ['Node', (r) => [r.node, bar([Number(r.live) / most, 0], [Number(r.dead) / most, 4])], 'name'],
       ['Live', (r) => known(r.live, size), 'num'], ['Dead', (r) => known(r.dead, size), 'num'],

@@ -21,7 +21,8 @@ export function backups(view) {
     const newest = periods[periods.length - 1].to;
     const start = Date.parse(periods[0].from);
     const length = Math.max(Date.now(), Date.parse(newest), start + 1) - start;
-    const place = (/** @type {string} */ time) => `${Math.max(0, Math.min(1, (Date.parse(time) - start) / length)) * 100}%`;
+    /** @param {string} time */
+    const place = (time) => `${Math.max(0, Math.min(1, (Date.parse(time) - start) / length)) * 100}%`;
     const at = Date.parse(view.text('at')) ? view.text('at') : newest;
     const period = periods.filter((p) => Date.parse(p.from) <= Date.parse(at)).pop();
     const covered = period && Date.parse(at) <= Date.parse(period.to);

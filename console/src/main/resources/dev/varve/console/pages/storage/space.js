@@ -52,16 +52,17 @@ export function space(view) {
       !usage.complete && note('warn', 'Counting took too long. These numbers cover only the first keys.'),
       h('div', 'grid', h('div', { class: 'treemap', 'aria-hidden': true }, boxes.map((box, i) => {
         const r = large.at(i);
-        const style = Object.fromEntries(['left', 'top', 'width', 'height'].map((side, n) => [side, `${box[n] * 100}%`]));
+        const [left, top, width, height] = box.map((n) => `${n * 100}%`);
         return h(r ? 'a' : 'div', { href: r?.link, tabindex: r && -1, title: r && escaped(r.key),
-          style: { ...style, '--share': r && `${12 + 26 * r.bytes / large[0].bytes}%` } },
+          style: { left, top, width, height, '--share': r && `${12 + 26 * r.bytes / large[0].bytes}%` } },
         h('div', null, h('b', null, r ? escaped(r.name) : 'Others'), size(r?.bytes ?? rest)));
       })), table('Space by prefix', [
         ['Name', (r) => h('a', { class: 'mono', href: r.link }, r.name), 'name'],
         ['Keys', (r) => about(r, count(r.keys)), 'num'], ['Size', (r) => about(r, size(r.bytes)), 'num'],
         ['Share', (r) => percent(r.bytes / usage.bytes), 'num wide']], rows, (r) => toHex(r.key))),
       h('small', null, about(usage, size(usage.bytes)), ' in ', plural(usage.keys, 'key'), ', before compression.',
-        usage.estimated && ' ≈ marks estimates.', usage.omitted > 0 && ` ${count(usage.omitted)} more are not listed.`)];
+        usage.estimated && ' ≈ marks estimates.',
+        usage.omitted > 0 && ` ${count(usage.omitted)} more are not listed.`)];
   }
 
   const refresh = view.poll(async () => {
@@ -86,7 +87,7 @@ export function space(view) {
       return draw([needs('read', 'Counting this prefix'), h('p', 'row', prefixes('read').map((p) =>
         h('a', { class: 'mono', href: view.href({ prefix: p }) }, toBytes(p))))]);
     }
-    if (!element.firstChild) await Promise.resolve().then(() => draw(empty('Counting…')));
+    if (!element.firstChild) draw(empty('Counting…'));
     /** @returns {Promise<Usage>} */
     const ask = async () => (await view.get('v1/admin/usage', { prefix, separator, timeout: '20s' })).nodes[0];
     let usage = await ask();
@@ -99,7 +100,8 @@ export function space(view) {
     if (asked !== wanted()) return;
     draw(usage.keys || !usage.complete ? content(prefix, separator, usage)
       : prefix.length ? empty('No key has this prefix.') : [empty('The store is empty. Put the first key:'), commands({
-        call: { method: 'PUT', path: 'v1/key', query: { key: 'city' }, body: 'Uppsala' }, varve: ['put', 'city', 'Uppsala'],
+        call: { method: 'PUT', path: 'v1/key', query: { key: 'city' }, body: 'Uppsala' },
+        varve: ['put', 'city', 'Uppsala'],
       })]);
   });
   return { element, update: () => counted === wanted() || refresh() };
