@@ -26,6 +26,7 @@
     <module>backup</module>
     <module>replication</module>
     <module>service</module>
+    <module>console</module>
     <module>server</module>
     <module>client</module>
     <module>cli</module>
@@ -80,6 +81,7 @@
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
     <tink.version>1.24.0</tink.version>
+    <uplot.version>1.6.30</uplot.version>
     <zstd.version>1.5.7-28</zstd.version>
   </properties>
 
@@ -129,6 +131,11 @@
       <dependency>
         <groupId>dev.varve</groupId>
         <artifactId>varve-service</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-console</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -273,6 +280,13 @@
         <groupId>org.hdrhistogram</groupId>
         <artifactId>HdrHistogram</artifactId>
         <version>${hdrhistogram.version}</version>
+      </dependency>
+
+      <!-- The charts of the console -->
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>uplot</artifactId>
+        <version>${uplot.version}</version>
       </dependency>
 
       <!-- Command line -->

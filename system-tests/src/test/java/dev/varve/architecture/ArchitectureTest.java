@@ -43,7 +43,16 @@ class ArchitectureTest {
     void everyModuleIsSeen() {
         assertThat(PRODUCT)
                 .extracting(ArchitectureTest::module)
-                .contains("storage", "protocol", "replication", "service", "server", "client", "cli", "testkit");
+                .contains(
+                        "storage",
+                        "protocol",
+                        "replication",
+                        "service",
+                        "console",
+                        "server",
+                        "client",
+                        "cli",
+                        "testkit");
     }
 
     @Test
@@ -78,7 +87,7 @@ class ArchitectureTest {
                 "files",
                 "threads",
                 "randomness",
-                "console"
+                "terminal"
             })
     void aClassThatBreaksTheRuleIsFound(String name) {
         assertThat(rule(name).evaluate(OFFENCES).hasViolation()).as(name).isTrue();

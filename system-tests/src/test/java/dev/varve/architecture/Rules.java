@@ -31,7 +31,9 @@ final class Rules {
             Map.entry("backup", List.of("embedded", "commands", "protocol", "storage")),
             Map.entry("replication", List.of("commands", "storage")),
             Map.entry("service", List.of("replication", "redis", "commands", "protocol", "storage")),
-            Map.entry("server", List.of("service", "redis", "replication", "commands", "protocol", "storage")),
+            Map.entry("console", List.of()),
+            Map.entry(
+                    "server", List.of("service", "console", "redis", "replication", "commands", "protocol", "storage")),
             Map.entry("client", List.of("protocol")),
             Map.entry("cli", List.of("server", "redis", "backup", "client", "commands", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
@@ -94,7 +96,7 @@ final class Rules {
         rules.put("files", files());
         rules.put("threads", threads());
         rules.put("randomness", randomness());
-        rules.put("console", console());
+        rules.put("terminal", terminal());
         rules.put("unsafe", unsafe());
         return rules;
     }
@@ -220,7 +222,7 @@ final class Rules {
                 "dev.varve.client..");
     }
 
-    private static ArchRule console() {
+    private static ArchRule terminal() {
         return banned(
                 calls("java.lang.System", "out|err|in").or(calls("java.lang.Throwable", "printStackTrace")),
                 "only the command line speaks to the terminal; everything else logs",
