@@ -41,6 +41,9 @@ final class Endpoints {
             .filter(resource -> resource.path().contains(Routes.ID))
             .toList();
 
+    /** The files of the console. They are not part of the API, so the table does not list them. */
+    private static final Resource CONSOLE = resource(ConsoleEndpoints.FILES.path(), List.of(ConsoleEndpoints.FILES));
+
     /**
      * The endpoints of one path.
      *
@@ -90,6 +93,7 @@ final class Endpoints {
                     return each;
                 }
             }
+            return ConsoleEndpoints.covers(path) ? CONSOLE : null;
         }
         return resource;
     }

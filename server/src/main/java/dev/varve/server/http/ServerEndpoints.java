@@ -59,7 +59,11 @@ final class ServerEndpoints {
     private ServerEndpoints() {}
 
     private static void welcome(HttpConnection connection, Request request, byte[] body) {
-        connection.page(request, AnswerWriter.TEXT, WELCOME);
+        if (connection.server().console() && ConsoleEndpoints.isFromBrowser(request)) {
+            ConsoleEndpoints.redirect(connection, request);
+        } else {
+            connection.page(request, AnswerWriter.TEXT, WELCOME);
+        }
     }
 
     private static void openApi(HttpConnection connection, Request request, byte[] body) {

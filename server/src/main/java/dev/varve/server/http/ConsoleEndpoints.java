@@ -1,0 +1,108 @@
+package dev.varve.server.http;
+
+import dev.varve.console.ConsoleFile;
+import dev.varve.console.ConsoleFiles;
+import dev.varve.protocol.AcceptHeader;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.Problem;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.service.Permission;
+
+/**
+ * Serves the static files of the console. They hold no data, so they need no secret, and are served before the store is
+ * open. Redirects are relative, so the console also works under a path that a proxy adds.
+ */
+final class ConsoleEndpoints {
+
+    private static final String ROOT = "/console";
+    private static final String DIRECTORY = ROOT + "/";
+
+    /** The endpoint of every path that {@link #covers} accepts. */
+    static final Endpoint FILES = Endpoint.read(DIRECTORY, Permission.NONE, OperationKind.OTHER, parameters -> {
+                RequestHead head = parameters.head();
+                return (connection, request, body) -> serve(connection, request, head);
+            })
+            .withoutStore()
+            .conditional();
+
+    /**
+     * Allows only the console's own files and requests to this server. Images of stored values are blobs. Trusted Types
+     * make the browser refuse to parse any text as markup, as {@code innerHTML} would.
+     */
+    private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self';"
+            + " img-src 'self' blob:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+            + " require-trusted-types-for 'script'";
+
+    private static final String PROTECTION = "Content-Security-Policy: " + POLICY + "\r\n"
+            + "X-Content-Type-Options: nosniff\r\n"
+            + "Referrer-Policy: same-origin\r\n";
+
+    /** Up to Java 18, {@code HttpURLConnection} asks for HTML by default. Only its {@code Accept} has this range. */
+    private static final String OLD_JAVA = "*; q=.2";
+
+    private static final byte[] NO_BODY = new byte[0];
+
+    private static final Problem OFF = new Problem(
+            ErrorCode.NO_SUCH_ROUTE,
+            "The console of this server is turned off.",
+            "Start the server without --console=off.");
+    private static final Problem MISSING =
+            new Problem(ErrorCode.NO_SUCH_ROUTE, "The console has no such file.", "Open " + DIRECTORY + ".");
+    private static final Problem CHANGED = new Problem(
+            ErrorCode.PRECONDITION_FAILED,
+            "The file has no ETag that If-Match lists.",
+            "Send the request without If-Match.");
+
+    private ConsoleEndpoints() {}
+
+    /** Returns whether the path belongs to the console. */
+    static boolean covers(String path) {
+        return path.equals(ROOT) || path.startsWith(DIRECTORY);
+    }
+
+    /** Returns whether a browser sent the request to show the answer as a page. */
+    static boolean isFromBrowser(Request request) {
+        String accept = request.accept();
+        return accept != null && AcceptHeader.names(accept, "text/html") && !accept.contains(OLD_JAVA);
+    }
+
+    /** Redirects a request for {@code /} or {@code /console} to the console. */
+    static void redirect(HttpConnection connection, Request request) {
+        send(connection, request, 302, "Location: console/\r\n", NO_BODY);
+    }
+
+    private static void serve(HttpConnection connection, Request request, RequestHead head) {
+        if (!connection.server().console()) {
+            connection.fail(request, OFF);
+            return;
+        }
+        if (head.path().equals(ROOT)) {
+            redirect(connection, request);
+            return;
+        }
+        String name = head.path().substring(DIRECTORY.length());
+        ConsoleFile file = ConsoleFiles.find(name.isEmpty() ? ConsoleFiles.INDEX : name);
+        if (file == null) {
+            connection.fail(request, MISSING);
+            return;
+        }
+        if (!head.conditions().holdsMatch(file.tag())) {
+            connection.fail(request, CHANGED);
+            return;
+        }
+        // A 304 has the policy too, since an upgrade may change the policy and leave the file as it is.
+        String headers = "ETag: \"" + file.tag() + "\"\r\n" + PROTECTION;
+        if (head.conditions().holdsNoneMatch(file.tag())) {
+            send(connection, request, 200, headers + "Content-Type: " + file.mediaType() + "\r\n", file.bytes());
+        } else {
+            send(connection, request, 304, headers, NO_BODY);
+        }
+    }
+
+    private static void send(HttpConnection connection, Request request, int status, String headers, byte[] body) {
+        AnswerWriter answers = connection.answers();
+        boolean close = connection.closesAfterThis();
+        connection.send(
+                request, answers.revalidated(connection.channel().alloc(), request, close, status, headers, body));
+    }
+}
