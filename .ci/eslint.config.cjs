@@ -1,5 +1,32 @@
-// The rules that ESLint recommends, for scripts that run under Node.js.
+// The rules that ESLint recommends. The console runs in a browser, and all other scripts under Node.js. The tests of the
+// console also have functions that they send to the browser.
 const js = require('@eslint/js');
+const stylistic = require('@stylistic/eslint-plugin');
 const globals = require('globals');
 
-module.exports = [js.configs.recommended, {languageOptions: {globals: globals.node}}];
+const CONSOLE = 'console/src/**/*.js';
+const CONSOLE_TESTS = 'system-tests/console/**/*.js';
+
+module.exports = [
+  js.configs.recommended,
+  { ignores: [CONSOLE], languageOptions: { globals: globals.node } },
+  {
+    files: [CONSOLE, CONSOLE_TESTS],
+    languageOptions: { globals: globals.browser },
+    plugins: { stylistic },
+    rules: { 'stylistic/max-len': ['error', { code: 120 }], eqeqeq: ['error', 'smart'], 'prefer-const': 'error' },
+  },
+  {
+    // Keys, values and names are users' text, and must never become code or markup.
+    files: [CONSOLE],
+    rules: {
+      'no-eval': 'error',
+      'no-implied-eval': 'error',
+      'no-new-func': 'error',
+      'no-restricted-properties': [
+        'error',
+        ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({ property })),
+      ],
+    },
+  },
+];
