@@ -77,6 +77,8 @@ public enum ErrorCode {
     TOO_LARGE(413, "too-large", "The request is too large"),
     /** The request line is longer than the limit. */
     URI_TOO_LONG(414, "uri-too-long", "The request line is too long"),
+    /** No byte that the header {@code Range} asks for exists. */
+    RANGE_NOT_SATISFIABLE(416, "range-not-satisfiable", "The range is outside the value"),
     /** The request has an expectation other than 100-continue. */
     EXPECTATION_FAILED(417, "expectation-failed", "The expectation cannot be met"),
     /** The {@code Idempotency-Key} was already used for a different request. */

@@ -29,6 +29,10 @@ public final class QueryParameters {
     public static final String COUNT_ONLY = "count_only";
     public static final String TYPES = "types";
     public static final String ITEMS = "items";
+    public static final String DELIMITER = "delimiter";
+    public static final String DELIMITER64 = "delimiter64";
+    public static final String SIZES = "sizes";
+    public static final String READABLE_ONLY = "readable_only";
     public static final String ALL = "all";
     public static final String TTL = "ttl";
     public static final String BY = "by";
@@ -39,6 +43,17 @@ public final class QueryParameters {
     public static final String ID = "id";
     public static final String LEARNER = "learner";
     public static final String TO = "to";
+
+    // ---- What servers do ----
+
+    /** {@code all} to ask the other nodes, too. */
+    public static final String NODES = "nodes";
+
+    /** How far a history goes back: {@code 10m} or {@code 1d}. */
+    public static final String PERIOD = "period";
+
+    public static final String SEPARATOR = "separator";
+    public static final String SEPARATOR64 = "separator64";
 
     // ---- Backups ----
 

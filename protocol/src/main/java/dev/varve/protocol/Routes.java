@@ -23,6 +23,9 @@ public final class Routes {
     /** The keys of a range. */
     public static final String KEYS = "/v1/keys";
 
+    /** A page of the members of a collection. */
+    public static final String ITEMS = "/v1/items";
+
     /** Several changes, and the conditions for them. */
     public static final String BATCH = "/v1/batch";
 

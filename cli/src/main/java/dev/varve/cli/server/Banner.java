@@ -34,6 +34,9 @@ final class Banner {
             lines.add("raft    " + new HostPort(cluster.raftHost(), cluster.raftPort()) + ", node '"
                     + server.options().nodeId() + "' of a cluster");
         }
+        if (server.options().insight().console()) {
+            lines.add("console " + url + "/console/");
+        }
         lines.add("try     " + command(server, url));
         return lines;
     }

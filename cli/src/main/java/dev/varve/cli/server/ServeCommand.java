@@ -97,6 +97,9 @@ public final class ServeCommand implements Callable<Integer> {
     @Mixin
     private RedisSettings redis = new RedisSettings();
 
+    @Mixin
+    private InsightSettings insight = new InsightSettings();
+
     @Option(
             names = "--advertise-http",
             paramLabel = "HOST:PORT",
@@ -395,6 +398,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .advertisedHttp(advertiseHttp == null ? null : advertiseHttp.toString())
                     .resp(resp == null ? null : new ClusterSettings.Address(resp.host(), resp.port()))
                     .respOptions(redis.options())
+                    .insight(insight.options())
                     .nodeId(nodeId)
                     .cluster(cluster())
                     .timeouts(Timeouts.defaults()

@@ -77,8 +77,9 @@ class ServeProcessTest {
                 break;
             }
         }
-        assertThat(lines).hasSize(5);
-        assertThat(lines.get(4))
+        assertThat(lines).hasSize(6);
+        assertThat(lines.get(4)).matches("console http://127.0.0.1:\\d+/console/");
+        assertThat(lines.get(5))
                 .matches("try     curl -X PUT \"http://127.0.0.1:\\d+/v1/key\\?key=myKey\" -d \"myValue\"");
         return lines.get(3).substring("http    ".length());
     }

@@ -48,16 +48,24 @@ public final class ClientQuestions {
         answerer = own;
     }
 
-    /** Returns the answers by the names of the nodes. A node that is too old, silent or unreachable is missing. */
+    /**
+     * Returns the answers by the names of the nodes. A silent or unreachable node is missing. The answer of a node that
+     * is too old is empty.
+     */
     public CompletableFuture<Map<String, byte[]>> ask(byte[] question) {
         Map<String, byte[]> answers = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> calls = new ArrayList<>();
         for (String node : others.get()) {
-            if (statuses.isReachable(node) && statuses.newestMessage(node).orElse(0) >= MessageIds.QUESTION) {
+            if (!statuses.isReachable(node)) {
+                continue;
+            }
+            if (statuses.newestMessage(node).orElse(0) < MessageIds.QUESTION) {
+                answers.put(node, NO_ANSWER);
+            } else {
                 CallFuture call = new CallFuture();
                 transport.call(node, MessageIds.QUESTION, question, ANSWER_MILLIS, call);
                 calls.add(call.handle(
-                        (body, failure) -> body == null || body.length == 0 ? null : answers.put(node, body)));
+                        (body, failure) -> body == null ? null : answers.put(node, body)));
             }
         }
         return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))

@@ -1,5 +1,9 @@
 package dev.varve.service.admin;
 
+import java.util.TreeMap;
+import java.util.ArrayList;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.replication.node.ServedStore;
 import java.util.Arrays;
 import java.util.List;
@@ -10,7 +14,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-/** Asks all nodes about their clients, and answers for this one. Nothing blocks. Thread-safe. */
+/** Asks all nodes about their clients and their state, and answers for this one. Nothing blocks. Thread-safe. */
 public final class Questions {
 
     /** What a question is about. The numbers travel between nodes. */
@@ -20,7 +24,17 @@ public final class Questions {
         /** The connections of Redis clients. */
         CONNECTIONS(2),
         /** The channels that have subscribers. */
-        CHANNELS(3);
+        CHANNELS(3),
+        /** The recent load and state of a node. */
+        HISTORY(4),
+        /** Its slow requests. */
+        SLOW(5),
+        /** Its busiest keys, prefixes, users and clients. */
+        TOP(6),
+        /** The space of its keys. */
+        USAGE(7),
+        /** The measurements from which findings are made. */
+        FINDINGS(16);
 
         private final int number;
 
@@ -33,6 +47,18 @@ public final class Questions {
     @FunctionalInterface
     public interface Answerer {
         CompletionStage<byte[]> answer(byte[] question);
+    }
+
+    /**
+     * What the other nodes have answered.
+     *
+     * @param byNode the answers, none of them empty, in the order of the nodes' names
+     * @param missing the other nodes, each with the reason
+     */
+    public record Answers(Map<String, byte[]> byNode, List<Missing> missing) {
+
+        /** No node was asked. */
+        public static final Answers NONE = new Answers(Map.of(), List.of());
     }
 
     private static final byte[] NO_ANSWER = {};
@@ -59,10 +85,31 @@ public final class Questions {
 
     /** Returns the answers of the other nodes, by their names. Empty answers and silent nodes are missing. */
     public CompletionStage<Map<String, byte[]>> askOthers(Topic topic, byte[] question) {
+        return askEach(topic, question).thenApply(Answers::byNode);
+    }
+
+    /** Asks the other nodes, and waits up to a second. Also names those that gave no answer. */
+    public CompletionStage<Answers> askEach(Topic topic, byte[] question) {
         byte[] body = new byte[1 + question.length];
         body[0] = (byte) topic.number;
         System.arraycopy(question, 0, body, 1, question.length);
-        return served.askOthers(body);
+        return served.askOthers(body).thenApply(replies -> sort(replies, served.view()));
+    }
+
+    /** @param replies an empty reply comes from a node that does not know the topic, or does not serve clients yet */
+    static Answers sort(Map<String, byte[]> replies, ClusterView view) {
+        Map<String, byte[]> answers = new TreeMap<>(replies);
+        answers.values().removeIf(answer -> answer.length == 0);
+        List<Missing> missing = new ArrayList<>();
+        for (ClusterView.MemberView member : view.members()) {
+            String name = member.name();
+            boolean joins = member.reachable() && !member.voter() && !member.learner();
+            if (!name.equals(view.node()) && !answers.containsKey(name) && !joins) {
+                boolean older = replies.containsKey(name) && member.http() != null;
+                missing.add(new Missing(name, older ? Missing.OLDER : Missing.SILENT));
+            }
+        }
+        return new Answers(answers, missing);
     }
 
     /** Returns the answer of this node, and after it those of the others that answer within a second. */
