@@ -48,6 +48,7 @@ final class ClientPorts {
     private final EventLoops loops;
     private final HttpListener http;
     private final @Nullable RespListener resp;
+    private final InsightParts insight = new InsightParts();
 
     /** Null until the store is open. */
     private volatile @Nullable Services services;
@@ -153,7 +154,8 @@ final class ClientPorts {
                 new UserAdmin(served, audit, environment.random()),
                 backups,
                 audit,
-                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)));
+                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
+                insight.start(served, admin.questions(), loops, syncs, pool, this::freeBytes, environment));
         services = present;
         boolean closed = options.closedWithoutUsers();
         http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));
@@ -178,7 +180,7 @@ final class ClientPorts {
         gauges.add(new Gauge(
                 "varve_disk_free_bytes",
                 "Bytes that the server can still write to the disk of its data.",
-                () -> options.data().toFile().getUsableSpace()));
+                this::freeBytes));
         gauges.addAll(loops.network().gauges());
         gauges.add(new Gauge(
                 "varve_reads_queued", "Cold reads, ranges and large batches that wait for a thread.", pool::queued));
@@ -190,6 +192,10 @@ final class ClientPorts {
                 watches::behind));
         gauges.addAll(WaitMetrics.of(waits));
         return gauges;
+    }
+
+    private long freeBytes() {
+        return options.data().toFile().getUsableSpace();
     }
 
     /** The threads and the timer of the ports. */
@@ -210,6 +216,7 @@ final class ClientPorts {
     /** Closes the ports with their remaining connections, and then the services. */
     void close() {
         loops.close();
+        insight.close();
         Services present = services;
         if (present != null) {
             present.close();

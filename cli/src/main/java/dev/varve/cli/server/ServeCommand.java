@@ -383,7 +383,7 @@ public final class ServeCommand implements Callable<Integer> {
     }
 
     /** What the options mean to the server. */
-    private ServerOptions options() {
+    ServerOptions options() {
         try {
             StoreOptions store = StoreOptions.defaults()
                     .withMaxKeyBytes(bytes("--max-key-bytes", maxKey, KEY_BYTES_BOUND))

@@ -28,6 +28,7 @@ final class Endpoints {
                     BatchEndpoint.ENDPOINTS,
                     WatchHandler.ENDPOINTS,
                     ClusterEndpoints.ENDPOINTS,
+                    InsightEndpoints.ENDPOINTS,
                     UserEndpoints.ENDPOINTS,
                     BackupEndpoints.ENDPOINTS,
                     ServerEndpoints.ENDPOINTS)

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.server.insight.Insight;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.net.NetworkContext;
@@ -74,6 +75,11 @@ final class ServerContext extends PortContext {
     /** Renders the metrics. The store must be open; see {@link #awaited}. */
     MetricsPage metrics() {
         return services().metrics();
+    }
+
+    /** Tells what the nodes do. The store must be open; see {@link #awaited}. */
+    Insight insight() {
+        return services().insight();
     }
 
     /** The leader, as returned by {@link ClusterAdmin#leader}; also null while the store is not open. */

@@ -39,6 +39,11 @@ public final class LogSyncMetrics implements StoreListener {
         flushNanos.addAndGet(flushedNanos);
     }
 
+    /** The number of fsyncs in one of the {@link LatencyBuckets}. */
+    long bucket(int bucket) {
+        return latencies.get(bucket);
+    }
+
     List<MetricSnapshot> collect() {
         return List.of(
                 HistogramSnapshot.builder()

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
@@ -18,7 +19,8 @@ public record Services(
         UserAdmin users,
         BackupService backups,
         AuditLog audit,
-        MetricsPage metrics) {
+        MetricsPage metrics,
+        Insight insight) {
 
     /** Ends the watches, the waits and the audit log. Called when all connections are closed. */
     public void close() {

@@ -98,7 +98,10 @@ class RouteRightsTest {
                         HttpResponse<InputStream> answer =
                                 send(server, method, target, user.getValue(), BODIES.getOrDefault(line, ""));
                         answer.body().close();
-                        int refusal = refusal(endpoint.permission(), user.getKey());
+                        // The usage of all keys also needs the right to read them.
+                        Permission needed =
+                                endpoint.path().equals("/v1/admin/usage") ? Permission.BACKUP : endpoint.permission();
+                        int refusal = refusal(needed, user.getKey());
                         if (refusal == 0) {
                             assertThat(answer.statusCode())
                                     .as("%s: %s", user.getKey(), line)

@@ -34,7 +34,9 @@ public final class Questions {
         /** The space of its keys. */
         USAGE(7),
         /** The measurements from which findings are made. */
-        FINDINGS(16);
+        FINDINGS(16),
+        /** The progress that backup commands have reported. */
+        BACKUPS(17);
 
         private final int number;
 

@@ -144,6 +144,11 @@ final class Requests {
             MONITOR GET /v1/cluster
             MONITOR GET /v1/cluster/digests
             MONITOR GET /v1/admin/damage
+            MONITOR GET /v1/admin/history?nodes=all&period=1d&after=$text
+            MONITOR GET /v1/admin/slow?nodes=all
+            MONITOR GET /v1/admin/top?nodes=all
+            MONITOR_AND_READ GET /v1/admin/usage?prefix=$prefix&separator=$text&nodes=all
+            BACKUP GET /v1/admin/usage
             BACKUP POST /v1/backup/holds
             BACKUP GET /v1/backup/holds/$text/$text
             BACKUP DELETE /v1/backup/holds/$text

@@ -96,6 +96,7 @@ class RightsTest {
                         case READ -> ownKeys && (writes || this == READER);
                         case WRITE -> ownKeys && writes;
                         case MONITOR -> monitors();
+                        case MONITOR_AND_READ -> ownKeys && this == MONITORING_WRITER;
                         case ALL_KEYS, BACKUP, ADMIN -> false;
                     };
         }
@@ -121,6 +122,7 @@ class RightsTest {
         nodes = new Nodes(
                 directory,
                 "--insecure",
+                "--slow-request=1ms", // The planted keys are then among the slow requests.
                 "--tls-cert="
                         + Files.writeString(
                                 directory.resolve("crt"), certificate.files().certificate()),

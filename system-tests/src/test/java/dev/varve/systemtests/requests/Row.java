@@ -33,6 +33,7 @@ record Row(Need need, String line, @Nullable String body) {
         WRITE,
         ALL_KEYS,
         MONITOR,
+        MONITOR_AND_READ,
         BACKUP,
         ADMIN
     }

@@ -1,0 +1,85 @@
+package dev.varve.server;
+
+import java.util.concurrent.CompletableFuture;
+import dev.varve.protocol.SpaceUsage;
+import dev.varve.protocol.TopLoad;
+import dev.varve.protocol.SlowRequests;
+import dev.varve.protocol.HistorySeries;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.server.insight.HistoryRecorder;
+import dev.varve.server.insight.Insight;
+import dev.varve.server.insight.VitalsReader;
+import dev.varve.server.metrics.LogSyncMetrics;
+import dev.varve.server.metrics.LoopMetrics;
+import dev.varve.server.metrics.Totals;
+import dev.varve.server.net.EventLoops;
+import dev.varve.server.net.NetworkContext;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import dev.varve.service.admin.Questions;
+import dev.varve.storage.io.Environment;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** Assembles the {@link Insight} of a server, and owns its threads. */
+final class InsightParts {
+
+    /** The most steps of reports that wait. Those of this node's clients are also bounded by their memory. */
+    private static final int WAITING_MAX = 256;
+
+    private final HistoryRecorder history = new HistoryRecorder();
+
+    /** Reports do not use the threads for reads, because they are needed most when those are all busy. */
+    private final ThreadPoolExecutor reports = new ThreadPoolExecutor(
+            0,
+            1,
+            30,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(WAITING_MAX),
+            Thread.ofPlatform().name("varve-reports").daemon(true).factory(),
+            (task, executor) -> {
+                throw executor.isShutdown()
+                        ? new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping")
+                        : new ServiceException(ServiceException.Kind.OVERLOADED, "too many reports are waiting");
+            });
+
+    /**
+     * Starts to record the history, and to answer other nodes. Called once.
+     *
+     * @param freeBytes returns the free space of the disk with the data
+     */
+    Insight start(
+            ServedStore served,
+            Questions questions,
+            EventLoops loops,
+            LogSyncMetrics syncs,
+            ReadPool pool,
+            LongSupplier freeBytes,
+            Environment environment) {
+        NetworkContext network = loops.network();
+        List<LoopMetrics> metrics = loops.metrics();
+        Map<HistorySeries, LongSupplier> gauges = Map.of(
+                HistorySeries.CONNECTIONS, network::connections,
+                HistorySeries.REQUEST_BYTES, network.memory()::usedBytes,
+                HistorySeries.FREE_BYTES, freeBytes);
+        history.start(
+                new VitalsReader(served, network::now, () -> Totals.of(metrics, syncs), gauges),
+                environment.wallClock());
+        Insight.Sources sources = new Insight.Sources(
+                history,
+                limit -> new SlowRequests(-1, 0, List.of()),
+                () -> new TopLoad(List.of()),
+                (prefix, separator, limit, deadline) -> CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
+        return new Insight(served, questions, sources, reports, network::now);
+    }
+
+    /** Stops the threads. Must be called before the store is closed. */
+    void close() {
+        reports.shutdown();
+        history.close();
+    }
+}

@@ -1,0 +1,118 @@
+package dev.varve.server.http;
+
+import static dev.varve.protocol.QueryParameters.AFTER;
+import static dev.varve.protocol.QueryParameters.LIMIT;
+import static dev.varve.protocol.QueryParameters.NODES;
+import static dev.varve.protocol.QueryParameters.PERIOD;
+import static dev.varve.protocol.QueryParameters.PREFIX;
+import static dev.varve.protocol.QueryParameters.PREFIX64;
+import static dev.varve.protocol.QueryParameters.SEPARATOR;
+import static dev.varve.protocol.QueryParameters.SEPARATOR64;
+import static dev.varve.protocol.QueryParameters.TIMEOUT;
+
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.Routes;
+import dev.varve.server.insight.Insight;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.service.Permission;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+
+/** The routes that tell what the nodes do: history, slow requests, load and space. */
+final class InsightEndpoints {
+
+    static final List<Endpoint> ENDPOINTS = List.of(
+            endpoint(Routes.HISTORY, InsightEndpoints::history).only(NODES, PERIOD, AFTER, TIMEOUT),
+            endpoint(Routes.SLOW, InsightEndpoints::slow).only(NODES, LIMIT, TIMEOUT),
+            endpoint(Routes.TOP, InsightEndpoints::top).only(NODES, TIMEOUT),
+            endpoint(Routes.USAGE, InsightEndpoints::usage)
+                    .only(NODES, PREFIX, PREFIX64, SEPARATOR, SEPARATOR64, LIMIT, TIMEOUT));
+
+    private static final int SLOW_REQUESTS_MAX = 256;
+    private static final int CHILDREN_DEFAULT = 100;
+    private static final int CHILDREN_MAX = 1000;
+
+    /** The memory for the report of one node: its records, and a few copies of its JSON. */
+    private static final long REPORT_BYTES = 1 << 20;
+
+    /** The same for the history of a day, and for usage. */
+    private static final long LARGE_REPORT_BYTES = 2 << 20;
+
+    private InsightEndpoints() {}
+
+    private static Endpoint endpoint(String path, Endpoint.Parser parser) {
+        return Endpoint.read(path, Permission.MONITOR, OperationKind.OTHER, parser);
+    }
+
+    private static Endpoint.Handler history(Parameters parameters) {
+        boolean all = allNodes(parameters);
+        boolean ofDay = switch (parameters.optionalText(PERIOD)) {
+            case "1d" -> true;
+            case "10m" -> false;
+            case null -> false;
+            default -> throw unknownValue(PERIOD, "Give 10m or 1d, or leave it out for 10m.");
+        };
+        String after = parameters.optionalText(AFTER);
+        long seconds = after == null ? Long.MIN_VALUE : ParameterText.number(AFTER, after);
+        return handler(
+                all,
+                ofDay ? LARGE_REPORT_BYTES : REPORT_BYTES,
+                (insight, request) -> insight.history(all, ofDay, seconds));
+    }
+
+    private static Endpoint.Handler slow(Parameters parameters) {
+        boolean all = allNodes(parameters);
+        int limit = (int) Math.min(parameters.count(LIMIT), SLOW_REQUESTS_MAX);
+        return handler(all, REPORT_BYTES, (insight, request) -> insight.slow(request.caller(), all, limit));
+    }
+
+    private static Endpoint.Handler top(Parameters parameters) {
+        boolean all = allNodes(parameters);
+        return handler(all, REPORT_BYTES, (insight, request) -> insight.top(request.caller(), all));
+    }
+
+    private static Endpoint.Handler usage(Parameters parameters) {
+        boolean all = allNodes(parameters);
+        byte[] prefix = Objects.requireNonNullElse(parameters.query().optional(PREFIX, PREFIX64), new byte[0]);
+        byte[] separator =
+                Objects.requireNonNullElse(parameters.query().optional(SEPARATOR, SEPARATOR64), new byte[] {'/'});
+        if (separator.length == 0) { // Such as base64 that consists of padding.
+            throw unknownValue(SEPARATOR64, "Give at least one byte.");
+        }
+        long asked = parameters.count(LIMIT);
+        int limit = asked == Long.MAX_VALUE ? CHILDREN_DEFAULT : (int) Math.min(asked, CHILDREN_MAX);
+        return handler(
+                all,
+                LARGE_REPORT_BYTES,
+                (insight, request) ->
+                        insight.usage(request.caller(), all, prefix, separator, limit, request.deadlineNanos()));
+    }
+
+    /** @param nodeBytes the memory for each node that is asked */
+    private static Endpoint.Handler handler(
+            boolean allNodes, long nodeBytes, BiFunction<Insight, Request, CompletionStage<byte[]>> work) {
+        return (connection, request, body) -> {
+            Insight insight = connection.server().insight();
+            long bytes = nodeBytes * (allNodes ? insight.nodes() : 1);
+            ReportAnswer.send(connection, request, bytes, () -> work.apply(insight, request));
+        };
+    }
+
+    /** Returns whether the request has {@code nodes=all}. */
+    static boolean allNodes(Parameters parameters) {
+        String nodes = parameters.optionalText(NODES);
+        if (nodes != null && !nodes.equals("all")) {
+            throw unknownValue(NODES, "Give nodes=all, or leave it out for this node alone.");
+        }
+        return nodes != null;
+    }
+
+    private static ProblemException unknownValue(String name, String remedy) {
+        return new ProblemException(
+                ErrorCode.MALFORMED_PARAMETER, "The query parameter \"" + name + "\" has an unknown value.", remedy);
+    }
+}

@@ -1,0 +1,125 @@
+package dev.varve.server.insight;
+
+import com.sun.management.OperatingSystemMXBean;
+import dev.varve.protocol.HistorySeries;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.server.metrics.Totals;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreStats;
+import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.StoreFile;
+import java.io.IOException;
+import java.lang.management.GarbageCollectorMXBean;
+import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Reads the {@link Vitals} of a server. That may wait for the disk. Used by one thread. */
+public final class VitalsReader {
+
+    private static final Logger logger = LoggerFactory.getLogger(VitalsReader.class);
+
+    /** Summing up a large store takes time. While nobody writes, its sizes are read only so often. */
+    private static final long IDLE_STATS_NANOS = TimeUnit.SECONDS.toNanos(9);
+
+    private static final Path PROCESS_STATUS = Path.of("/proc/self/status");
+    private static final Pattern RESIDENT = Pattern.compile("VmRSS:\\s*([0-9]+) kB");
+
+    private final ServedStore served;
+    private final LongSupplier ticker;
+    private final Supplier<Totals> totals;
+    private final Map<HistorySeries, LongSupplier> more;
+    private final ByteBuffer status = ByteBuffer.allocate(4096);
+
+    private boolean hasStatus = true;
+    private @Nullable StoreStats stats;
+    private long statsNanos;
+
+    /** @param more the gauges that neither the store nor the process knows */
+    public VitalsReader(
+            ServedStore served, LongSupplier ticker, Supplier<Totals> totals, Map<HistorySeries, LongSupplier> more) {
+        this.served = served;
+        this.ticker = ticker;
+        this.totals = totals;
+        this.more = Map.copyOf(more);
+    }
+
+    Vitals read() {
+        Vitals vitals = new Vitals(
+                ticker.getAsLong(),
+                totals.get(),
+                new EnumMap<>(HistorySeries.class),
+                new EnumMap<>(HistorySeries.class));
+        more.forEach((series, gauge) -> vitals.gauges().put(series, (double) gauge.getAsLong()));
+        readProcess(vitals);
+        try {
+            readStore(vitals);
+        } catch (StoreException e) {
+            logger.debug("The store is being replaced", e);
+        }
+        return vitals;
+    }
+
+    private void readStore(Vitals vitals) {
+        ClusterView view = served.view();
+        boolean leads = view.cluster() == null || view.node().equals(view.leader());
+        vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
+        vitals.gauges().put(HistorySeries.LAG, (double) Math.max(0, served.lag()));
+        Store store = served.store();
+        StoreStats known = stats;
+        if (known == null || known.revision() != store.revision() || vitals.nanos() - statsNanos >= IDLE_STATS_NANOS) {
+            known = store.stats();
+            stats = known;
+            statsNanos = vitals.nanos();
+        }
+        long delayNanos = known.flushDelayNanos() + known.mergeDelayNanos() + known.spaceDelayNanos();
+        vitals.counters().put(HistorySeries.WRITTEN_BYTES, (double) known.bytesWritten());
+        vitals.counters().put(HistorySeries.WRITE_DELAY, delayNanos / 1e9);
+        vitals.gauges().put(HistorySeries.FILE_BYTES, (double) known.fileBytes());
+        vitals.gauges().put(HistorySeries.LIVE_BYTES, (double) known.liveBytes());
+    }
+
+    private void readProcess(Vitals vitals) {
+        Runtime runtime = Runtime.getRuntime();
+        vitals.gauges().put(HistorySeries.HEAP_BYTES, (double) (runtime.totalMemory() - runtime.freeMemory()));
+        vitals.gauges().put(HistorySeries.RESIDENT_BYTES, residentBytes());
+        if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
+            vitals.counters().put(HistorySeries.PROCESSOR, system.getProcessCpuTime() / 1e9);
+        }
+        long pauseMillis = 0;
+        for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
+            // ZGC and Shenandoah report their concurrent work as cycles, beside their pauses.
+            pauseMillis += collector.getName().endsWith("Cycles") ? 0 : Math.max(0, collector.getCollectionTime());
+        }
+        vitals.counters().put(HistorySeries.GC_PAUSE, pauseMillis / 1e3);
+    }
+
+    /** Returns NaN on other systems than Linux. */
+    private double residentBytes() {
+        if (!hasStatus) {
+            return Double.NaN;
+        }
+        try (StoreFile file = DiskFileSystem.instance().openForRead(PROCESS_STATUS)) {
+            var _ = file.read(status.clear(), 0);
+            Matcher line =
+                    RESIDENT.matcher(new String(status.array(), 0, status.position(), StandardCharsets.ISO_8859_1));
+            return line.find() ? 1024.0 * Long.parseLong(line.group(1)) : Double.NaN;
+        } catch (IOException e) { // Also if all file descriptors are in use for a moment.
+            hasStatus = DiskFileSystem.instance().exists(PROCESS_STATUS);
+            return Double.NaN;
+        }
+    }
+}
