@@ -39,15 +39,18 @@ test.both = (name, body) => {
 export async function runTests(only, screenshots) {
   const chosen = tests.filter(({ name }) => only.test(name));
   assert.ok(chosen.length > 0, `No test matches ${only}`);
-  for (const start of [startServer, startCluster]) {
-    let server;
-    for (const { name, body } of chosen.filter((each) => each.start === start)) {
-      await nodeTest(name, { timeout: TEST_MS }, async () => {
-        await runTest(body, await (server ??= start()), screenshots && join(screenshots, name.replace(/\W+/g, '-')));
-      });
+  let current;
+  const stop = () => current?.server.then((server) => server.stop(), () => {});
+  const ordered = [startServer, startCluster].flatMap((start) => chosen.filter((each) => each.start === start));
+  // node:test takes no further test once all of its tests have ended, so all are added at once.
+  await Promise.all(ordered.map(({ name, body, start }) => nodeTest(name, { timeout: TEST_MS }, async () => {
+    if (current?.start !== start) {
+      await stop();
+      current = { start, server: start() };
     }
-    await server?.then((started) => started.stop(), () => {});
-  }
+    await runTest(body, await current.server, screenshots && join(screenshots, name.replace(/\W+/g, '-')));
+  })));
+  await stop();
   await closeBrowser();
 }
 

@@ -140,7 +140,7 @@ class ConsoleTest extends SharedServer {
             String noRights = "{\"rights\":[]}";
             stranger.exchange(
                     head("PUT /v1/users/anonymous?force=true", "Content-Length: " + noRights.length()) + noRights);
-            assertThat(stranger.exchange(head("GET /v1/keys?prefix=")).status()).isEqualTo(401);
+            assertThat(stranger.exchange(head("GET /v1/key?key=k")).status()).isEqualTo(401);
 
             assertThat(stranger.exchange(head("GET /", BROWSER)).status()).isEqualTo(302);
             assertThat(stranger.exchange(head("GET /console/")).status()).isEqualTo(200);
