@@ -1,0 +1,172 @@
+# Alarms of Varve, for `rule_files` of Prometheus. Give each cluster a job of its own, and adjust the limits to your
+# disks. The annotation `manual` names the section of Varve's documentation that has the remedy.
+groups:
+  - name: varve
+    rules:
+      # A job counts if it has "varve" in its name, or if it had a Varve server in the last day.
+      - alert: VarveNodeDown
+        expr: up == 0 and on (job) (up{job=~".*varve.*"} or last_over_time(varve_build_info[1d]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+          manual: docs/operations/cluster.md#a-node-is-not-ready
+
+      - alert: VarveNotWritable
+        expr: varve_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes."
+          manual: docs/operations/server.md#health
+
+      - alert: VarveNoLeader
+        expr: varve_raft_leader_known == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader."
+          manual: docs/operations/cluster.md#no-leader
+
+      - alert: VarveRequestsFindNoLeader
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="no-leader"}[5m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} failed for lack of a leader."
+          manual: docs/operations/cluster.md#no-leader
+
+      - alert: VarvePeerUnreachable
+        expr: varve_peer_reachable == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the node {{ $labels.peer }}."
+          manual: docs/operations/cluster.md#a-node-was-away
+
+      - alert: VarvePeerFallsBehind
+        expr: deriv(varve_peer_lag_entries[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The lag of the node {{ $labels.peer }} keeps growing."
+          manual: docs/operations/cluster.md#a-node-was-away
+
+      - alert: VarveDiskAlmostFull
+        expr: varve_disk_free_bytes < 5e9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free."
+          manual: docs/operations/server.md#the-disk-is-full
+
+      - alert: VarveDiskFull
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="disk-full"}[5m])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes because a disk is full."
+          manual: docs/operations/server.md#the-disk-is-full
+
+      - alert: VarveDiskFails
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="log-failed"}[5m])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its log."
+          manual: docs/operations/repair.md#the-disk-fails
+
+      - alert: VarveDiskSlow
+        expr: histogram_quantile(0.99, rate(varve_log_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 of fsync on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+          manual: docs/operations/server.md#writes-are-slow
+
+      - alert: VarveOutcomesUnknown
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="outcome-unknown"}[5m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients of {{ $labels.instance }} do not learn whether their writes were applied."
+          manual: docs/operations/cluster.md#the-leader-changes
+
+      - alert: VarveInternalErrors
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="internal"}[5m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has met a defect of Varve; its log has the details."
+          manual: docs/operations/monitoring.md#alarms
+
+      - alert: VarveRequestsMeetDamage
+        expr: sum by (job, instance) (rate(varve_requests_total{outcome="corruption"}[5m])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} fail on damaged files."
+          manual: docs/operations/repair.md#damage
+
+      - alert: VarveDamageNotRepaired
+        expr: varve_damaged_places > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The files of {{ $labels.instance }} have {{ $value }} damaged places."
+          manual: docs/operations/repair.md#damage
+
+      - alert: VarveReplicasDiffer
+        expr: varve_replicas_differ == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found nodes with different data."
+          manual: docs/operations/repair.md#compare-the-nodes
+
+      - alert: VarveRequestsWaitForMemory
+        expr: varve_requests_waiting_for_memory > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} wait for memory."
+          manual: docs/operations/server.md#memory
+
+      - alert: VarveCertificateExpires
+        expr: varve_certificate_expires_seconds < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} for {{ $labels.port }} expires within 14 days."
+          manual: docs/operations/cluster.md#certificates
+
+      - alert: VarveSecretExpires
+        expr: min by (job) (varve_secret_expires_seconds) < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The secret of a user of {{ $labels.job }} expires within 7 days."
+          manual: docs/operations/users.md#replace-a-secret
+
+  - name: varve-backups
+    rules:
+      - alert: VarveBackupTooOld
+        expr: |
+          time() - max by (job) (max_over_time(varve_backup_timestamp_seconds[1d])) > 26 * 3600
+          or (count by (job) (varve_build_info) unless on (job) max_over_time(varve_backup_timestamp_seconds[1d]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has reported no backup of the last 26 hours."
+          manual: docs/operations/monitoring.md#backups
+
+      # Only `varve backup run` archives the log. Remove this alarm if you use `varve backup create`.
+      - alert: VarveArchiveTooOld
+        expr: |
+          time() - max by (job) (max_over_time(varve_archive_timestamp_seconds[1d])) > 300
+          or (count by (job) (varve_build_info) unless on (job) max_over_time(varve_archive_timestamp_seconds[1d]))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has not archived its log for 5 minutes."
+          manual: docs/operations/monitoring.md#backups

@@ -1,0 +1,118 @@
+# Unit tests of ../monitoring/alarms.yml, for `promtool test rules`. A value such as 0+5x120 starts at 0 and rises by 5
+# each minute, for 120 minutes. The clock starts at 0.
+rule_files: [../monitoring/alarms.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: a healthy node raises no alarm, also beside a dead target of another job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="printers", instance="p"}', values: 0x120}
+      - {series: 'up{job="kv", instance="a"}', values: 1x120}
+      - {series: 'varve_build_info{job="kv", instance="a"}', values: 1x120}
+      - {series: 'varve_ready{job="kv", instance="a"}', values: 1x120}
+      - {series: 'varve_raft_leader_known{job="kv", instance="a"}', values: 1x118 0 1} # One election.
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="ok"}', values: 0+500x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="not-found"}', values: 0+50x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="no-leader"}', values: 3x120}
+      - {series: 'varve_peer_reachable{job="kv", instance="a", peer="b"}', values: 1x120}
+      - {series: 'varve_peer_lag_entries{job="kv", instance="a", peer="b"}', values: 9000-50x120}
+      - {series: 'varve_disk_free_bytes{job="kv", instance="a"}', values: 6000000000x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.01"}', values: 0+999x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="1.0"}', values: 0+1000x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+1000x120}
+      - {series: 'varve_damaged_places{job="kv", instance="a"}', values: 0x120}
+      - {series: 'varve_replicas_differ{job="kv", instance="a"}', values: 0x120}
+      - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 0x120}
+      - {series: 'varve_certificate_expires_seconds{job="kv", instance="a", port="http"}', values: 1300000-60x120}
+      - {series: 'varve_secret_expires_seconds{job="kv", instance="a"}', values: 700000-60x120}
+      - {series: 'varve_backup_timestamp_seconds{job="kv", instance="a"}', values: 0x30} # Lost in a restart.
+      - {series: 'varve_archive_timestamp_seconds{job="kv", instance="a"}', values: 0+60x120}
+    promql_expr_test:
+      - {expr: 'max_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
+
+  - name: each alarm fires, once for each node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kv", instance="b"}', values: 0x120}
+      - {series: 'varve_build_info{job="kv", instance="a"}', values: 1x120}
+      - {series: 'varve_ready{job="kv", instance="a"}', values: 0x120}
+      - {series: 'varve_raft_leader_known{job="kv", instance="a"}', values: 0x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", operation="put", outcome="no-leader"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", operation="read", outcome="no-leader"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="disk-full"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="log-failed"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="outcome-unknown"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="internal"}', values: 0+1x120}
+      - {series: 'varve_requests_total{job="kv", instance="a", outcome="corruption"}', values: 0+1x120}
+      - {series: 'varve_peer_reachable{job="kv", instance="a", peer="b"}', values: 0x120}
+      - {series: 'varve_peer_lag_entries{job="kv", instance="a", peer="b"}', values: 0+50x120}
+      - {series: 'varve_disk_free_bytes{job="kv", instance="a"}', values: 4294967296x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.1"}', values: 0+95x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.2"}', values: 0+100x120}
+      - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+100x120}
+      - {series: 'varve_damaged_places{job="kv", instance="a"}', values: 2x120}
+      - {series: 'varve_replicas_differ{job="kv", instance="a"}', values: 1x120}
+      - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 7x120}
+      - {series: 'varve_certificate_expires_seconds{job="kv", instance="a", port="http"}', values: 1200000-60x120}
+      - {series: 'varve_secret_expires_seconds{job="kv", instance="a"}', values: 600000-60x120}
+      - {series: 'varve_backup_timestamp_seconds{job="kv", instance="a"}', values: -90000x120}
+      - {series: 'varve_archive_timestamp_seconds{job="kv", instance="a"}', values: 0+60x100 6000x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="VarveNodeDown"}', value: 1}
+          - {labels: '{alertname="VarveNotWritable"}', value: 1}
+          - {labels: '{alertname="VarveNoLeader"}', value: 1}
+          - {labels: '{alertname="VarveRequestsFindNoLeader"}', value: 1}
+          - {labels: '{alertname="VarvePeerUnreachable"}', value: 1}
+          - {labels: '{alertname="VarvePeerFallsBehind"}', value: 1}
+          - {labels: '{alertname="VarveDiskAlmostFull"}', value: 1}
+          - {labels: '{alertname="VarveDiskFull"}', value: 1}
+          - {labels: '{alertname="VarveDiskFails"}', value: 1}
+          - {labels: '{alertname="VarveDiskSlow"}', value: 1}
+          - {labels: '{alertname="VarveOutcomesUnknown"}', value: 1}
+          - {labels: '{alertname="VarveInternalErrors"}', value: 1}
+          - {labels: '{alertname="VarveRequestsMeetDamage"}', value: 1}
+          - {labels: '{alertname="VarveDamageNotRepaired"}', value: 1}
+          - {labels: '{alertname="VarveReplicasDiffer"}', value: 1}
+          - {labels: '{alertname="VarveRequestsWaitForMemory"}', value: 1}
+          - {labels: '{alertname="VarveCertificateExpires"}', value: 1}
+          - {labels: '{alertname="VarveSecretExpires"}', value: 1}
+          - {labels: '{alertname="VarveBackupTooOld"}', value: 1}
+          - {labels: '{alertname="VarveArchiveTooOld"}', value: 1}
+    alert_rule_test:
+      - alertname: VarveDiskAlmostFull
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: kv, instance: a, severity: warning}
+            exp_annotations:
+              summary: The disk of a has only 4GiB free.
+              manual: docs/operations/server.md#the-disk-is-full
+
+  - name: a job is down whose servers have never answered, or have all died
+    interval: 1m
+    input_series:
+      - {series: 'up{job="varve", instance="a"}', values: 0x60}
+      - {series: 'up{job="kv", instance="b"}', values: 1x5 0x55}
+      - {series: 'varve_build_info{job="kv", instance="b"}', values: 1x5 stale}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="VarveNodeDown", alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{job="varve"}', value: 1}
+          - {labels: '{job="kv"}', value: 1}
+
+  - name: the backups of one cluster do not hide that another has none
+    interval: 1m
+    input_series:
+      - {series: 'varve_build_info{job="saved", instance="a"}', values: 1x20}
+      - {series: 'varve_build_info{job="saved", instance="b"}', values: 1x20}
+      - {series: 'varve_backup_timestamp_seconds{job="saved", instance="a"}', values: 0x20}
+      - {series: 'varve_build_info{job="forgotten", instance="c"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="VarveBackupTooOld", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{job="forgotten"}', value: 1}
