@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 public final class Memtable {
 
     /** The largest number of {@linkplain #expect expected} keys. */
-    public static final int EXPECTED_MAX = 16;
+    public static final int EXPECTED_MAX = 32;
 
     static final int MAX_HEIGHT = 12;
     static final int REVISION = 8;
@@ -105,7 +105,15 @@ public final class Memtable {
      * Results of {@link #fetch}: for each level and each of the first {@link #fetchedCount} expected keys, the last
      * node before the key, or an earlier one.
      */
-    private final int[][] fetched = new int[MAX_HEIGHT][EXPECTED_MAX];
+    private final int[] fetched = new int[MAX_HEIGHT * EXPECTED_MAX];
+
+    /** The searches of {@link #fetch} that go on: the present node, and the place in {@link #fetched}. */
+    private final long[] searches = new long[EXPECTED_MAX];
+
+    /** The number of levels that have nodes; at least 1. */
+    private int levels = 1;
+
+    private int fetchedLevels;
 
     private int fetchedCount;
 
@@ -191,31 +199,29 @@ public final class Memtable {
 
     /**
      * Searches the places of the first {@code count} expected keys. Keys that are then added in this order start from
-     * there. The searches advance in step, so that their cache misses overlap (group prefetching: Chen, Ailamaki,
-     * Gibbons, Mowry, "Improving hash join performance through prefetching", 2004).
+     * there. The searches take turns, each at its own level, so that their cache misses overlap (Kocberber, Falsafi,
+     * Grot, "Asynchronous memory access chaining", 2015).
      */
     public void fetch(int count) {
-        int[] above = null;
-        for (int level = MAX_HEIGHT - 1; level >= 0; level--) {
-            int[] walked = fetched[level];
-            if (above == null) {
-                Arrays.fill(walked, 0, count, HEAD);
-            } else {
-                System.arraycopy(above, 0, walked, 0, count);
-            }
-            boolean moved = true;
-            while (moved) {
-                moved = false;
-                for (int i = 0; i < count; i++) {
-                    long link = link(walked[i], level);
-                    if (link != 0 && link >> NODE_BITS < expected[i]) {
-                        walked[i] = (int) link & NODE_MASK;
-                        moved = true;
-                    }
-                }
-            }
-            above = walked;
+        for (int i = 0; i < count; i++) {
+            searches[i] = (long) HEAD << 32 | (levels - 1) * EXPECTED_MAX + i;
         }
+        // The loop has no branch that depends on a link: a mispredicted one would wait for its miss.
+        for (int open = count, kept; open > 0; open = kept) {
+            kept = 0;
+            for (int i = 0; i < open; i++) {
+                int node = (int) (searches[i] >>> 32);
+                int place = (int) searches[i];
+                fetched[place] = node;
+                long link = buffer.getLong((int) linkAt(node, place / EXPECTED_MAX));
+                int ahead = (int) (((link >> NODE_BITS) - expected[place % EXPECTED_MAX] & (link | -link)) >> 63);
+                node = (node & ~ahead) | ((int) link & NODE_MASK & ahead);
+                place -= EXPECTED_MAX & ~ahead;
+                searches[kept] = (long) node << 32 | Integer.toUnsignedLong(place);
+                kept += ~place >>> 31;
+            }
+        }
+        fetchedLevels = levels;
         fetchedCount = count;
         fetchedUsed = 0;
     }
@@ -286,7 +292,7 @@ public final class Memtable {
         filter[word(hash)] |= bits(hash);
         long link = digests.of(indexKey, keyLength) << NODE_BITS | at >>> 3;
         if (unlinked == null) {
-            findPath(link >> NODE_BITS, head, indexKey, keyLength, revision);
+            findPath(link >> NODE_BITS, head, indexKey, keyLength, revision, height);
             link(link, height);
         } else {
             unlinked = unlinkedCount < unlinked.length ? unlinked : Arrays.copyOf(unlinked, 2 * unlinkedCount);
@@ -321,7 +327,9 @@ public final class Memtable {
         Arrays.fill(path, HEAD);
         for (int i = 0; i < unlinkedCount; i++) {
             int node = (int) links[i] & NODE_MASK;
-            for (int level = buffer.get(8 * node + HEIGHT) - 1; level >= 0; level--) {
+            int height = buffer.get(8 * node + HEIGHT);
+            levels = Math.max(levels, height);
+            for (int level = height - 1; level >= 0; level--) {
                 buffer.putLong((int) linkAt(path[level], level), links[i]);
                 path[level] = node;
             }
@@ -368,6 +376,7 @@ public final class Memtable {
         for (int level = 0; level < height; level++) {
             LINK.setRelease(memory, linkAt(path[level], level), link);
         }
+        levels = Math.max(levels, height);
         entries.setRelease(++count);
     }
 
@@ -387,16 +396,24 @@ public final class Memtable {
         return (int) link(node, level) & NODE_MASK;
     }
 
-    /**
-     * Fills {@link #path} with the last node before the given place at each level. For a fetched key, each level starts
-     * where {@link #fetch} stopped, until the search moves on from there. {@code fetch} compares digests only, so it
-     * stops before the first node with an equal digest.
-     */
-    private void findPath(long digest, long head, byte[] indexKey, int keyLength, long revision) {
+    /** Fills {@link #path} with the last node before the given place, at least on the levels below a height. */
+    private void findPath(long digest, long head, byte[] indexKey, int keyLength, long revision, int height) {
         int number = nextFetched(digest);
+        int found = 0;
+        for (; number >= 0 && found < height; found++) {
+            path[found] = fetchedNode(number, found);
+            if (isBelow(link(path[found], found), digest, head, indexKey, keyLength, revision)) {
+                break;
+            }
+        }
+        if (found == height) {
+            return;
+        }
+        // Nodes were added since the fetch, or have an equal digest. Each level starts where the fetch stopped, until
+        // the search moves on from there.
         int node = HEAD;
-        for (int level = MAX_HEIGHT - 1; level >= 0; level--) {
-            node = number < 0 ? node : fetched[level][number];
+        for (int level = Math.max(levels, height) - 1; level >= 0; level--) {
+            node = number < 0 ? node : fetchedNode(number, level);
             long link = link(node, level);
             while (isBelow(link, digest, head, indexKey, keyLength, revision)) {
                 node = (int) link & NODE_MASK;
@@ -405,6 +422,10 @@ public final class Memtable {
             }
             path[level] = node;
         }
+    }
+
+    private int fetchedNode(int number, int level) {
+        return level < fetchedLevels ? fetched[level * EXPECTED_MAX + number] : HEAD;
     }
 
     /** The last node before (key, revision), or the head. */
