@@ -17,6 +17,11 @@ final class DeadlineSweep {
 
     private static final int IDLE_FACTOR = 50;
 
+    /** After a pass without stale rows, a store in use gets the next one after so many times its work. */
+    private static final int REST_FACTOR = 500;
+
+    private static final long REST_MICROS_MAX = 600_000_000;
+
     /** The sweep hurries if one in so many rows is stale. */
     private static final int HURRY_DIVISOR = 8;
 
@@ -34,6 +39,15 @@ final class DeadlineSweep {
     private long revision = -1;
 
     private long counted;
+
+    /** The time that the steps of this pass took, and whether they found a stale row. */
+    private long workMicros;
+
+    private boolean found;
+
+    /** The cluster time before which a pass begins only in a quiet store. */
+    private long restsToMicros;
+
     private long dueMicros;
 
     /** The cluster time up to which the savings for a quiet store are spent. */
@@ -61,12 +75,13 @@ final class DeadlineSweep {
         revision = -1;
         keys = leads ? 0 : -1;
         dueMicros = 0;
+        restsToMicros = 0;
     }
 
     /** Looks at the next rows, and returns the stale ones. May read the disk. */
     List<byte[]> step(int rowsMax) {
         long begin = state.clusterMicros();
-        boolean waits = dueMicros == 0 || (from == null && revision == state.revision());
+        boolean waits = dueMicros == 0 || (from == null && (revision == state.revision() || rests(begin)));
         keys = dueMicros == 0 ? -1 : keys;
         dueMicros = begin + PASS_MICROS;
         if (waits) {
@@ -76,20 +91,29 @@ final class DeadlineSweep {
             from = DeadlineRow.of(begin);
             revision = state.revision();
             counted = 0;
+            workMicros = 0;
+            found = false;
         }
         List<byte[]> rows = state.noteKeys(from, DeadlineRow.END, rowsMax);
         List<byte[]> stale = rows.stream().filter(this::isStale).toList();
         counted += rows.size() - stale.size();
+        long now = state.clusterMicros();
+        workMicros += now - begin;
+        found |= !stale.isEmpty();
         if (rows.size() < rowsMax) {
             from = null;
             keys = counted;
+            restsToMicros = found ? 0 : now + Math.min(REST_MICROS_MAX, REST_FACTOR * workMicros);
         } else {
             from = DeadlineRow.after(rows.getLast());
-            long now = state.clusterMicros();
             boolean hurries = stale.size() >= rowsMax / HURRY_DIVISOR || worksAhead(begin, now);
             dueMicros = now + Math.min(PAUSE_MICROS_MAX, (hurries ? 1 : IDLE_FACTOR) * (now - begin));
         }
         return stale;
+    }
+
+    private boolean rests(long now) {
+        return now < restsToMicros && !state.isQuiet();
     }
 
     /** Returns whether a step needs no pause, since the store is quiet and the sweep has saved up time. */
@@ -104,7 +128,9 @@ final class DeadlineSweep {
 
     private boolean isStale(byte[] row) {
         try {
-            return state.peekDeadline(DeadlineRow.key(row)) != DeadlineRow.deadlineMicros(row);
+            // A client may have given the key another deadline since the row was read, and so deleted the row.
+            return state.peekDeadline(DeadlineRow.key(row)) != DeadlineRow.deadlineMicros(row)
+                    && state.lookupNote(row, false).entry() != null;
         } catch (StoreException e) {
             return false; // Damage is reported elsewhere, and must not stop the sweep.
         }

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -238,6 +239,52 @@ final class ExpiryTest {
         log.readFailure = new StoreException(StoreException.Kind.IO, "a store that nobody writes is not swept again");
         sweep.step(10);
         assertThat(sweep.keys()).isEqualTo(9);
+    }
+
+    @Test
+    void afterAPassWithoutStaleRowsTheSweepRestsWhileTheStoreIsInUse() {
+        log.timeMicros = 1L << 40;
+        IntStream.range(0, 10).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
+        log.commitAll();
+        log.peekMicros = 9_000; // A pass takes 90 ms, and the rest after it 45 s.
+        DeadlineSweep sweep = new DeadlineSweep(log);
+        sweep.step(100);
+        assertThat(stepsUntilStale(sweep, null)).isEqualTo(-1);
+
+        assertThat(stepsUntilStale(sweep, Numbers.text(0))).isEqualTo(5);
+        assertThat(stepsUntilStale(sweep, Numbers.text(1))).isEqualTo(1);
+        finish(Commands.put(A, ONE));
+        assertThat(stepsUntilStale(sweep, null)).isEqualTo(-1);
+        log.unused = true;
+        assertThat(stepsUntilStale(sweep, Numbers.text(2))).isEqualTo(1);
+    }
+
+    /** Overwrites a key, and returns the number of the step that finds its row. Without a key, makes one step. */
+    private int stepsUntilStale(DeadlineSweep sweep, byte @Nullable [] key) {
+        if (key != null) {
+            finish(Commands.put(key, ONE));
+        }
+        for (int step = 1; step <= (key == null ? 1 : 10); step++) {
+            log.timeMicros = sweep.dueMicros();
+            List<byte[]> stale = sweep.step(100);
+            if (!stale.isEmpty()) {
+                finish(Commands.of(List.of(new EndKeys(stale, false))));
+                return step;
+            }
+        }
+        return -1;
+    }
+
+    @Test
+    void theSweepLeavesOutARowThatAClientHasReplacedMeanwhile() {
+        log.timeMicros = 1L << 40;
+        finish(expiring(A, 1L << 50));
+        DeadlineSweep sweep = new DeadlineSweep(log);
+        sweep.step(10);
+        log.beforePeek = () -> finish(expiring(A, 1L << 51));
+
+        assertThat(sweep.step(10)).isEmpty();
+        assertThat(sweep.keys()).isEqualTo(1);
     }
 
     @Test

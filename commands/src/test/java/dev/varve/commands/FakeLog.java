@@ -313,6 +313,8 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     /** The time that each look at a deadline takes. */
     long peekMicros;
 
+    Runnable beforePeek = () -> {};
+
     @Override
     public boolean isQuiet() {
         return unused;
@@ -321,6 +323,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     @Override
     public long peekDeadline(byte[] key) {
         timeMicros += peekMicros;
+        beforePeek.run();
         return StateReader.super.peekDeadline(key);
     }
 
