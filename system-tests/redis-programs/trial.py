@@ -9,7 +9,6 @@ sends a message or does a round of calls. Both processes print:
     refused N     the library has reported an error, so the outcome is unknown
     done N        job N was carried out, or the results of round N are right
     wrong TEXT    a result is wrong
-    stalled PID   a worker would idle until its time limit of an hour, and skips that wait
     end           the sender has made its last checks, after the end of its input
 
 A job whose number ends in 1 is delayed. One that ends in 2 fails at first, and is retried."""
@@ -25,7 +24,7 @@ from programs import Loses
 
 PATIENCE_SECONDS = 120
 UNANSWERED_MAX = 20
-WORDS = ("ready", "accepted", "refused", "done", "wrong", "stalled", "end")
+WORDS = ("ready", "accepted", "refused", "done", "wrong", "end")
 
 
 class Trial:
@@ -140,8 +139,7 @@ class Trial:
         if not self.seen["end"]:
             return self.failure("it has not come to its end")
         counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": refused, "lost": len(missing),
-                  f"done only after {self.program.redelivery}": len(waiting - missing),
-                  "stalled for up to 1h (skipped)": len(self.seen["stalled"])}
+                  f"done only after {self.program.redelivery}": len(waiting - missing)}
         return ", ".join(f"{count} {word}" for word, count in counts.items() if count)
 
     def failure(self, text):

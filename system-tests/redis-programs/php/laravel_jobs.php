@@ -1,9 +1,10 @@
 <?php
 
-// Laravel's queue: through phpredis, which is its default, and through Predis for Sentinel. The worker has the options
-// of the Supervisor example in Laravel's manual. The sender connects again for each job, as a web request does.
+// Laravel's queue: with its defaults, phpredis and a cache in files; or by Sentinel, with Predis and a cache in Redis.
+// The sender connects again for each job, as a web request does.
 
 use Illuminate\Cache\FileStore;
+use Illuminate\Cache\RedisStore;
 use Illuminate\Cache\Repository;
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use Illuminate\Filesystem\Filesystem;
@@ -16,11 +17,8 @@ use Predis\Connection\Factory;
 use Symfony\Component\Console\Input\StringInput;
 use Symfony\Component\Console\Output\NullOutput;
 
-use function Illuminate\Queue\skipSeconds;
-
 require 'Illuminate/autoload.php';
 require 'Predis/autoload.php';
-require __DIR__ . '/laravel_clock.php';
 require __DIR__ . '/scenario.php';
 
 // Predis before 2.0.3 drops the password from the address of a sentinel, but takes a connection as it is.
@@ -72,11 +70,6 @@ $errors = new class implements ExceptionHandler {
     public function report(Throwable $e)
     {
         fwrite(STDERR, $e->getMessage() . "\n");
-        // Predis has dropped all sentinels, so the worker idles until --max-time. The test skips and counts that wait.
-        if ($e->getMessage() === 'No sentinel server available for autodiscovery.') {
-            say('stalled', getmypid());
-            skipSeconds(3600);
-        }
     }
 
     public function shouldReport(Throwable $e)
@@ -93,6 +86,8 @@ $errors = new class implements ExceptionHandler {
     }
 };
 $worker = new Worker($capsule->getQueueManager(), $app['events'], $errors, fn () => false);
-$command = new WorkCommand($worker, new Repository(new FileStore(new Filesystem(), 'laravel-cache')));
+// The worker exits when it cannot read the cache, as after Predis has dropped all sentinels.
+$cache = count(ports()) === 1 ? new FileStore(new Filesystem(), 'laravel-cache') : new RedisStore($app['redis']);
+$command = new WorkCommand($worker, new Repository($cache));
 $command->setLaravel($app);
-exit($command->run(new StringInput('default --sleep=3 --tries=3 --max-time=3600'), new NullOutput()));
+exit($command->run(new StringInput('default --sleep=3 --tries=3'), new NullOutput()));
