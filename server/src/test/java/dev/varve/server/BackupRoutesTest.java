@@ -313,22 +313,38 @@ class BackupRoutesTest {
         Instant archive = Instant.ofEpochSecond(2_000);
         List<BackupProgress.Period> periods = List.of(new BackupProgress.Period(backup, archive));
 
-        send("PUT " + status, new BackupProgress(backup, archive, null, periods).toJson());
-        send("PUT " + status, new BackupProgress(null, null, archive, List.of()).toJson());
+        List<BackupProgress.Backup> backups = List.of(new BackupProgress.Backup("first", backup, 7, true));
+
+        send("PUT " + status, new BackupProgress(backup, archive, null, periods, backups, 1, null).toJson());
+        send("PUT " + status, "{\"verified\":\"" + archive + "\"}");
+        send("PUT " + status, "{\"verified\":\"" + backup + "\"}");
         for (String wrong : List.of(
                 "",
                 "[]",
                 "{\"backup\":5}",
                 "{\"backup\":\"+999999999-01-01T00:00:00Z\"}",
                 "{\"periods\":" + "[".repeat(20_000),
-                new BackupProgress(null, null, null, List.of(new BackupProgress.Period(archive, backup))).toJson(),
-                new BackupProgress(null, null, null, Collections.nCopies(101, periods.getFirst())).toJson())) {
+                "{\"damagedObjects\":-1}",
+                lists(List.of(new BackupProgress.Period(archive, backup)), backups),
+                lists(Collections.nCopies(101, periods.getFirst()), backups),
+                lists(periods, Collections.nCopies(101, backups.getFirst())),
+                lists(periods, List.of(new BackupProgress.Backup("a; reboot", backup, 7, false))),
+                lists(periods, List.of(new BackupProgress.Backup("a", Instant.MAX, 7, false))))) {
             assertRefused(send("PUT " + status, wrong), 400, "malformed-body");
         }
 
-        assertThat(BackupProgress.parse(send("GET " + status).text()))
-                .isEqualTo(new BackupProgress(backup, archive, archive, periods));
+        BackupProgress kept = BackupProgress.parse(send("GET " + status).text());
+        assertThat(kept.reported()).isNotNull();
+        assertThat(kept).isEqualTo(new BackupProgress(backup, archive, archive, periods, backups, 1, kept.reported()));
+        send("PUT " + status, lists(List.of(), backups));
+        assertThat(BackupProgress.parse(send("GET " + status).text()).periods())
+                .as("all backups are spoiled")
+                .isEmpty();
         assertThat(send("GET /metrics").text())
                 .contains("\nvarve_backup_timestamp_seconds 1000.0", "\nvarve_archive_timestamp_seconds 2000.0");
+    }
+
+    private static String lists(List<BackupProgress.Period> periods, List<BackupProgress.Backup> backups) {
+        return new BackupProgress(null, null, null, periods, backups, null, null).toJson();
     }
 }

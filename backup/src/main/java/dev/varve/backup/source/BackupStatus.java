@@ -1,5 +1,6 @@
 package dev.varve.backup.source;
 
+import dev.varve.backup.format.BackupName;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -11,15 +12,23 @@ import org.jspecify.annotations.Nullable;
  * @param archive all writes before this time are archived
  * @param verified the time of the last {@code verify} that found no damage
  * @param periods the newest periods that can be restored, oldest first; at most {@link #PERIODS_MAX}
+ * @param backups the newest backups, oldest first; at most {@link #BACKUPS_MAX}
+ * @param damagedObjects how many objects the last {@code verify} found damaged or missing
  */
 public record BackupStatus(
         @Nullable Instant backup,
         @Nullable Instant archive,
         @Nullable Instant verified,
-        List<Span> periods) {
+        List<Span> periods,
+        List<Listed> backups,
+        int damagedObjects) {
 
     public static final int PERIODS_MAX = 100;
+    public static final int BACKUPS_MAX = 100;
 
     /** Every moment from one time to the other can be restored. */
     public record Span(Instant from, Instant to) {}
+
+    /** A backup. It is spoiled if it needs an object that is damaged or missing. */
+    public record Listed(BackupName name, long sizeBytes, boolean spoiled) {}
 }

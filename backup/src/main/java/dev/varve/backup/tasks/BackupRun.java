@@ -6,6 +6,7 @@ import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import java.io.IOException;
@@ -33,6 +34,9 @@ public final class BackupRun {
     /** The shortest time between two backups that begin a timeline. */
     private static final Duration GAP_BACKUPS = Duration.ofMinutes(10);
 
+    /** The time between checks whether {@code backup verify} has recorded a result. */
+    private static final Duration VERIFICATION_CHECKS = Duration.ofMinutes(5);
+
     private static final Duration RETRY_MAX = Duration.ofMinutes(10);
     private static final Duration STOP_WAIT = Duration.ofSeconds(5);
 
@@ -50,8 +54,9 @@ public final class BackupRun {
      * What the last reading of the catalog showed.
      *
      * @param anchored the timeline that was being archived, if a backup lies on it
+     * @param growing true if no damage separates the newest period from the end of that timeline
      */
-    private record Survey(BackupStatus status, @Nullable BackupName anchored) {}
+    private record Survey(BackupStatus status, @Nullable BackupName anchored, boolean growing) {}
 
     private final Destination destination;
     private final List<BackupSource> sources;
@@ -78,6 +83,8 @@ public final class BackupRun {
     private @Nullable Duration gapBackupDue;
     private @Nullable Duration pruneDue;
     private @Nullable Duration retryDue;
+    private @Nullable Duration verificationCheckDue;
+    private long archivedIndex;
     private int failures;
     private boolean surveyDue;
 
@@ -159,15 +166,21 @@ public final class BackupRun {
     private BackupStatus status(Survey last) {
         BackupStatus status = last.status();
         LogArchiver.Position position = position();
-        if (position == null
-                || !position.timeline().equals(last.anchored())
-                || status.periods().isEmpty()) {
+        if (position == null || !position.timeline().equals(last.anchored())) {
             return status;
         }
         List<BackupStatus.Span> periods = new ArrayList<>(status.periods());
-        BackupStatus.Span newest = periods.removeLast();
-        periods.add(new BackupStatus.Span(newest.from(), Times.later(newest.to(), position.until())));
-        return new BackupStatus(status.backup(), position.until(), status.verified(), periods);
+        if (last.growing()) {
+            BackupStatus.Span newest = periods.removeLast();
+            periods.add(new BackupStatus.Span(newest.from(), Times.later(newest.to(), position.until())));
+        }
+        return new BackupStatus(
+                status.backup(),
+                position.until(),
+                status.verified(),
+                periods,
+                status.backups(),
+                status.damagedObjects());
     }
 
     private LogArchiver.@Nullable Position position() {
@@ -195,7 +208,7 @@ public final class BackupRun {
         if (survey == null) {
             survey();
             backupDue = firstBackupDue();
-        } else if (surveyDue) {
+        } else if (surveyDue || wasVerified()) {
             survey();
         }
         boolean gap = !isAnchored() && isDue(gapBackupDue);
@@ -207,6 +220,25 @@ public final class BackupRun {
             backUp(gap && opened != null);
         }
         failures = 0;
+    }
+
+    /**
+     * Returns whether a verification has changed its records since the last survey. Looks only now and then, and only
+     * if the archive grows, because an idle server must cause no requests to the repository.
+     */
+    private boolean wasVerified() throws IOException {
+        Opened open = opened;
+        Survey last = survey;
+        LogArchiver.Position position = position();
+        long before = archivedIndex;
+        archivedIndex = position == null ? before : position.last().index();
+        if (open == null || last == null || archivedIndex == before || !isDue(verificationCheckDue)) {
+            return false;
+        }
+        verificationCheckDue = after(VERIFICATION_CHECKS);
+        Repository objects = open.repository().objects();
+        return !Objects.equals(Verification.lastTime(objects), last.status().verified())
+                || DamageRecord.read(objects).size() != last.status().damagedObjects();
     }
 
     private @Nullable Duration firstBackupDue() {
@@ -264,7 +296,7 @@ public final class BackupRun {
         return String.format(Locale.ROOT, "%,d %s%s", number, noun, number == 1 ? "" : "s");
     }
 
-    /** Reads the catalog. That lists every piece, so it is done only after a backup, a prune or a gap. */
+    /** Reads the catalog. That lists every piece, so it is done only after a backup, a prune, a gap or a verify. */
     private void survey() throws IOException {
         Opened open = opened;
         if (open == null) {
@@ -273,10 +305,19 @@ public final class BackupRun {
         surveyDue = true;
         LogArchiver.Position position = open.archiver().position();
         Catalog catalog = Catalog.read(open.repository());
-        boolean anchored = position != null && catalog.periods().stream().anyMatch(period -> reaches(period, position));
-        survey = new Survey(StatusReport.of(catalog), position != null && anchored ? position.timeline() : null);
+        Restorable restorable =
+                Restorable.of(catalog, DamageRecord.read(open.repository().objects()));
+        survey = new Survey(
+                StatusReport.of(catalog, restorable),
+                position != null && reaches(catalog.periods(), position) ? position.timeline() : null,
+                position != null && reaches(restorable.periods(), position));
+        verificationCheckDue = after(VERIFICATION_CHECKS);
         surveyDue = false;
         reportLoop.wake();
+    }
+
+    private static boolean reaches(List<Period> periods, LogArchiver.Position position) {
+        return periods.stream().anyMatch(period -> reaches(period, position));
     }
 
     private static boolean reaches(Period period, LogArchiver.Position position) {

@@ -1,12 +1,12 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Tells the nodes how far backups have come. */
 public final class StatusReport {
@@ -15,14 +15,30 @@ public final class StatusReport {
 
     /** Returns the status of a repository. It has no archive time, which only a running archiver knows. */
     public static BackupStatus of(Catalog catalog) throws IOException {
-        List<Period> periods = catalog.periods();
+        return of(
+                catalog,
+                Restorable.of(catalog, DamageRecord.read(catalog.repository().objects())));
+    }
+
+    static BackupStatus of(Catalog catalog, Restorable restorable) throws IOException {
         return new BackupStatus(
                 catalog.backups().isEmpty() ? null : catalog.backups().getLast().time(),
                 null,
                 Verification.lastTime(catalog.repository().objects()),
-                periods.subList(Math.max(0, periods.size() - BackupStatus.PERIODS_MAX), periods.size()).stream()
+                last(restorable.periods(), BackupStatus.PERIODS_MAX)
                         .map(period -> new BackupStatus.Span(period.from(), period.to()))
-                        .toList());
+                        .toList(),
+                last(catalog.backups(), BackupStatus.BACKUPS_MAX)
+                        .map(backup -> new BackupStatus.Listed(
+                                backup.name(),
+                                backup.sizeBytes(),
+                                restorable.spoiled().contains(backup.name())))
+                        .toList(),
+                restorable.damaged().size());
+    }
+
+    private static <T> Stream<T> last(List<T> list, int count) {
+        return list.stream().skip(Math.max(0, list.size() - count));
     }
 
     /**

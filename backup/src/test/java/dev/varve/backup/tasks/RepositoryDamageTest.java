@@ -27,6 +27,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -84,6 +85,30 @@ class RepositoryDamageTest {
         assertThat(result.spoiled()).isEmpty();
         assertThat(result.periods()).hasSize(2);
         scene.assertRestoresLatest();
+    }
+
+    @Test
+    void aRunReportsWhatAVerificationHasFound() throws IOException {
+        assertThat(scene.verify().passed()).isTrue();
+        assertThat(statusLater().verified())
+                .isEqualTo(Verification.lastTime(scene.repository))
+                .isNotNull();
+
+        for (Backup backup : backups) {
+            scene.flipBit(
+                    scene.open().description(backup.name()).files().getLast().object(), 300);
+        }
+        assertThat(scene.verify().spoiled()).hasSize(2);
+        BackupStatus status = statusLater();
+        assertThat(status.damagedObjects()).isEqualTo(2);
+        assertThat(status.backups()).extracting(BackupStatus.Listed::spoiled).containsExactly(true, true);
+        assertThat(status.periods()).isEmpty();
+    }
+
+    private BackupStatus statusLater() throws IOException {
+        scene.clock.advance(Duration.ofMinutes(5));
+        scene.archive(run, 1, 1);
+        return Objects.requireNonNull(scene.node.status);
     }
 
     @Test

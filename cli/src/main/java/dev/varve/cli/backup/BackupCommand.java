@@ -26,7 +26,8 @@ public final class BackupCommand implements Callable<Integer> {
                 .addSubcommand(new BackupListCommand(console))
                 .addSubcommand(new BackupLogCommand(console))
                 .addSubcommand(new BackupVerifyCommand(console))
-                .addSubcommand(new BackupPruneCommand(console));
+                .addSubcommand(new BackupPruneCommand(console))
+                .addSubcommand(new BackupReportCommand(console));
     }
 
     @Spec

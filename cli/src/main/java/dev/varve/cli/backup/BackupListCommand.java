@@ -1,13 +1,12 @@
 package dev.varve.cli.backup;
 
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.format.Backup;
-import dev.varve.backup.format.BackupName;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.tasks.DamageRecord;
+import dev.varve.backup.tasks.Restorable;
 import dev.varve.backup.tasks.Verification;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
@@ -18,7 +17,6 @@ import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -60,13 +58,13 @@ final class BackupListCommand implements Callable<Integer> {
             } else {
                 long sizeBytes = sizeBytes(catalog);
                 Instant verified = Verification.lastTime(repository);
-                Health health = Health.of(catalog, damaged);
+                Restorable restorable = Restorable.of(catalog, damaged);
                 if (output.format() == OutputFormat.JSON) {
-                    printJson(catalog, health, sizeBytes, verified);
+                    printJson(catalog, restorable, sizeBytes, verified);
                 } else {
                     printTables(
                             catalog,
-                            health,
+                            restorable,
                             sizeBytes,
                             verified,
                             environment.wallClock().instant());
@@ -80,18 +78,6 @@ final class BackupListCommand implements Callable<Integer> {
         }
     }
 
-    /** The recorded damage, the backups that it spoils, and the periods that remain. */
-    private record Health(Set<String> damaged, List<BackupName> spoiled, List<Period> periods) {
-
-        static Health of(Catalog catalog, Set<String> damaged) throws IOException {
-            List<BackupName> spoiled = DamageRecord.spoiled(catalog.repository(), damaged);
-            Set<String> without = new HashSet<>(damaged);
-            spoiled.forEach(name -> without.add(name.object()));
-            Catalog usable = without.isEmpty() ? catalog : Catalog.read(catalog.repository(), without);
-            return new Health(damaged, spoiled, usable.periods());
-        }
-    }
-
     private static long sizeBytes(Catalog catalog) throws IOException {
         return catalog.repository().files().values().stream()
                         .mapToLong(Long::longValue)
@@ -102,24 +88,25 @@ final class BackupListCommand implements Callable<Integer> {
                         .sum();
     }
 
-    private void printJson(Catalog catalog, Health health, long sizeBytes, @Nullable Instant verified)
+    private void printJson(Catalog catalog, Restorable restorable, long sizeBytes, @Nullable Instant verified)
             throws IOException {
         Reports.printJson(console, json -> {
             json.writeBooleanProperty("encrypted", catalog.repository().isEncrypted());
             json.writeNumberProperty("storedBytes", sizeBytes);
             json.writeStringProperty("verified", verified == null ? null : verified.toString());
             Reports.writeObjects(json, "backups", catalog.backups(), Reports::writeFields);
-            json.writeNumberProperty("damagedObjects", health.damaged().size());
-            Reports.writeNames(json, "spoiledBackups", health.spoiled());
-            Reports.writeObjects(json, "periods", health.periods(), Reports::writeFields);
+            json.writeNumberProperty("damagedObjects", restorable.damaged().size());
+            Reports.writeNames(json, "spoiledBackups", restorable.spoiled());
+            Reports.writeObjects(json, "periods", restorable.periods(), Reports::writeFields);
         });
     }
 
-    private void printTables(Catalog catalog, Health health, long sizeBytes, @Nullable Instant verified, Instant now)
+    private void printTables(
+            Catalog catalog, Restorable restorable, long sizeBytes, @Nullable Instant verified, Instant now)
             throws IOException {
         String state = verified == null ? "never verified" : "verified " + Reports.age(verified, now);
-        if (!health.damaged().isEmpty()) {
-            state = Reports.count(health.damaged().size(), "object") + " damaged or missing";
+        if (!restorable.damaged().isEmpty()) {
+            state = Reports.count(restorable.damaged().size(), "object") + " damaged or missing";
         }
         console.println(catalog.repository().objects().location() + ": "
                 + Reports.count(catalog.backups().size(), "backup") + ", " + Sizes.show(sizeBytes) + " stored, "
@@ -136,21 +123,21 @@ final class BackupListCommand implements Callable<Integer> {
                     Reports.age(backup.time(), now),
                     Reports.text(backup.node()),
                     Sizes.show(backup.sizeBytes()),
-                    health.spoiled().contains(backup.name()) ? "spoiled" : ""));
+                    restorable.spoiled().contains(backup.name()) ? "spoiled" : ""));
         }
         console.println("");
         Reports.printTable(console, rows);
         console.println("");
-        if (health.periods().isEmpty()) {
+        if (restorable.periods().isEmpty()) {
             console.println("Nothing can be restored.");
             return;
         }
-        Reports.printPeriods(console, health.periods());
+        Reports.printPeriods(console, restorable.periods());
         console.println("");
-        for (String line : PeriodChart.draw(health.periods())) {
+        for (String line : PeriodChart.draw(restorable.periods())) {
             console.println(line);
         }
         console.println("The newest write or backup in the repository is from "
-                + Reports.age(health.periods().getLast().to(), now) + ".");
+                + Reports.age(restorable.periods().getLast().to(), now) + ".");
     }
 }

@@ -190,7 +190,19 @@ public final class NodeSource implements BackupSource {
         List<BackupProgress.Period> periods = status.periods().stream()
                 .map(span -> new BackupProgress.Period(span.from(), span.to()))
                 .toList();
-        String json = new BackupProgress(status.backup(), status.archive(), status.verified(), periods).toJson();
+        List<BackupProgress.Backup> backups = status.backups().stream()
+                .map(each -> new BackupProgress.Backup(
+                        each.name().toString(), each.name().time(), each.sizeBytes(), each.spoiled()))
+                .toList();
+        String json = new BackupProgress(
+                        status.backup(),
+                        status.archive(),
+                        status.verified(),
+                        periods,
+                        backups,
+                        status.damagedObjects(),
+                        null)
+                .toJson();
         node.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 

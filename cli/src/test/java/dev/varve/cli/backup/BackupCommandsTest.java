@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.BackupProgress;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
@@ -100,6 +101,36 @@ class BackupCommandsTest {
         assertThat(shell.out()).contains("1 object damaged or missing", "spoiled", "Nothing can be restored.");
         assertThat(backup("list", "-o", "json")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).contains("\"spoiledBackups\":[\"" + name, "\"periods\":[]");
+    }
+
+    private BackupProgress progress() {
+        return BackupProgress.parse(client.page("/v1/backup/status").text());
+    }
+
+    @Test
+    void reportTellsTheServerWhatCanBeRestored() throws IOException {
+        String name = output("create", "-o", "raw").strip();
+        assertThat(progress().backups()).extracting(BackupProgress.Backup::name).containsExactly(name);
+        var _ = output("verify");
+        assertThat(progress().verified()).isNull();
+        assertThat(output("report")).isEqualTo("Reported 1 backup and 1 period.\n");
+        assertThat(progress().verified()).isNotNull();
+
+        try (Stream<Path> files = Files.list(Path.of(repository, "files"))) {
+            Files.write(files.findFirst().orElseThrow(), new byte[100]);
+        }
+        assertThat(backup("verify")).isEqualTo(ExitCode.FAILED);
+        var _ = output("report");
+        assertThat(progress().damagedObjects()).isOne();
+        assertThat(progress().backups().getFirst().spoiled()).isTrue();
+        assertThat(progress().periods()).isEmpty();
+
+        try (VarveServer other = VarveServer.start(ServerOptions.builder(directory.resolve("other"))
+                .http("127.0.0.1", 0)
+                .build())) {
+            String url = "http://127.0.0.1:" + other.httpAddress().getPort();
+            assertFails(ExitCode.FAILED, "the server has another one", "report", "--url", url);
+        }
     }
 
     @Test

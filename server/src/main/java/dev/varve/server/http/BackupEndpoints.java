@@ -35,7 +35,8 @@ final class BackupEndpoints {
                     .only(QueryParameters.TIMEOUT),
             read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
             read(Routes.BACKUP_LOG, BackupEndpoints::log).only(QueryParameters.FROM, QueryParameters.TIMEOUT),
-            read(Routes.BACKUP_STATUS, parameters -> BackupEndpoints::progress).only(QueryParameters.TIMEOUT),
+            Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
+                    .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
             change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
                     .only(QueryParameters.TIMEOUT));
 
@@ -130,9 +131,19 @@ final class BackupEndpoints {
         return position;
     }
 
-    private static void progress(HttpConnection connection, Request request, byte[] body) {
-        connection.json(
-                request, AnswerWriter.utf8(backups(connection).progress().toJson()));
+    private static Endpoint.Handler progress(Parameters parameters) {
+        boolean allNodes = InsightEndpoints.allNodes(parameters);
+        return (connection, request, body) -> {
+            BackupService backups = backups(connection);
+            await(
+                    connection,
+                    request,
+                    allNodes
+                            ? backups.progressOfAll(connection.server().admin().questions(), false)
+                            : CompletableFuture.completedFuture(backups.progress()),
+                    progress -> connection.json(request, AnswerWriter.utf8(progress.toJson())),
+                    unwanted -> {});
+        };
     }
 
     private static void report(HttpConnection connection, Request request, byte[] body) {

@@ -11,7 +11,9 @@ import dev.varve.service.Permission;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
+import dev.varve.service.admin.Questions;
 import dev.varve.storage.io.Environment;
+import java.time.temporal.ChronoUnit;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -28,9 +30,7 @@ public final class BackupService {
     private final BackupHolds holds = new BackupHolds();
     private final BackupRate rate;
     private final ArchiveLog log;
-
-    /** Written under this. */
-    private volatile BackupProgress progress = BackupProgress.NONE;
+    private final ReportedProgress progress = new ReportedProgress();
 
     @SuppressWarnings("exports") // Environment is exported only to some modules.
     public BackupService(ServedStore served, ReadPool pool, AuditLog audit, Environment environment) {
@@ -102,14 +102,28 @@ public final class BackupService {
     }
 
     /** Keeps the progress that a command reports, in memory. */
-    public synchronized void report(Caller caller, BackupProgress report) {
+    public void report(Caller caller, BackupProgress report) {
         caller.require(Permission.BACKUP);
-        progress = progress.after(report);
+        progress.add(report.reportedAt(environment.wallClock().instant().truncatedTo(ChronoUnit.MILLIS)));
     }
 
-    /** Returns the progress that was reported. */
+    /** Returns the progress that was reported to this node. */
     public BackupProgress progress() {
-        return progress;
+        return progress.own();
+    }
+
+    /**
+     * Merges the progress that was reported to this node and to the others that answer within a second.
+     *
+     * @param summary true if the {@linkplain BackupProgress#summary summary} is enough
+     */
+    public CompletableFuture<BackupProgress> progressOfAll(Questions questions, boolean summary) {
+        return progress.ofAll(questions, summary).toCompletableFuture();
+    }
+
+    /** Answers another node's question on {@link Questions.Topic#BACKUPS}. */
+    public CompletableFuture<byte[]> answer(byte[] question) {
+        return CompletableFuture.completedFuture(progress.answer(question));
     }
 
     /** Runs work that may wait for the disk, after a linearizable read. */

@@ -154,7 +154,7 @@ final class Requests {
             BACKUP DELETE /v1/backup/holds/$text
             BACKUP GET /v1/backup/log?from=0
             BACKUP PUT /v1/backup/status {"backup":"$text"}
-            BACKUP GET /v1/backup/status
+            MONITOR GET /v1/backup/status
             ADMIN POST /v1/cluster/members?id=$text
             ADMIN POST /v1/cluster/members/$text/promote
             ADMIN DELETE /v1/cluster/members?id=$text
