@@ -5,6 +5,7 @@ import dev.varve.cli.backup.RestoreCommand;
 import dev.varve.cli.bench.BenchCommand;
 import dev.varve.cli.cluster.ClusterCommand;
 import dev.varve.cli.cluster.DevClusterCommand;
+import dev.varve.cli.doctor.DoctorCommand;
 import dev.varve.cli.inspect.InspectCommand;
 import dev.varve.cli.inspect.VerifyCommand;
 import dev.varve.cli.server.ServeCommand;
@@ -89,6 +90,7 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("export", ExportCommand::new);
         COMMANDS.put("backup", BackupCommand::with);
         COMMANDS.put("restore", RestoreCommand::with);
+        COMMANDS.put("doctor", DoctorCommand::new);
         COMMANDS.put("status", StatusCommand::new);
 
         COMMANDS.put("status", StatusCommand::new);

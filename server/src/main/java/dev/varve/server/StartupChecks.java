@@ -34,6 +34,23 @@ final class StartupChecks {
         return listenAddress(option, host, port, remedy);
     }
 
+    /**
+     * Checks all addresses, and opens none.
+     *
+     * @throws StartupException if the server would refuse one
+     */
+    static void addresses(ServerOptions options) {
+        var _ = clientAddress(options, "--http", options.httpHost(), options.httpPort());
+        ClusterSettings.Address resp = options.resp();
+        if (resp != null) {
+            var _ = clientAddress(options, "--resp", resp.host(), resp.port());
+        }
+        ClusterSettings cluster = options.cluster();
+        if (cluster != null) {
+            var _ = raftAddress(options, cluster);
+        }
+    }
+
     /** Checks the settings of the cluster, and converts them for the node; null if it belongs to no cluster. */
     static @Nullable ClusterOptions cluster(
             ServerOptions options, @Nullable NodeCertificate certificate, NodeProfile profile) {

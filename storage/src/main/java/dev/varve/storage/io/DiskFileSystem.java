@@ -200,6 +200,16 @@ public final class DiskFileSystem implements FileSystem {
     }
 
     @Override
+    public long totalBytes(Path directory) {
+        return directory.toFile().getTotalSpace();
+    }
+
+    @Override
+    public String kind(Path directory) throws IOException {
+        return Files.getFileStore(directory).type();
+    }
+
+    @Override
     public AutoCloseable lock(Path file) throws IOException {
         synchronized (LOCKED) {
             try {

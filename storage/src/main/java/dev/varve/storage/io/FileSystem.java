@@ -95,6 +95,16 @@ public interface FileSystem {
      */
     long usableBytes(Path directory) throws IOException;
 
+    /** Returns the size of the file system, or 0 if it does not report one. */
+    default long totalBytes(Path directory) throws IOException {
+        return 0;
+    }
+
+    /** Returns the kind of the file system, such as {@code ext4}; empty if it is unknown. May read all mounts. */
+    default String kind(Path directory) throws IOException {
+        return "";
+    }
+
     /**
      * Locks a file against other processes and against other callers in this process. Creates the file if needed.
      *

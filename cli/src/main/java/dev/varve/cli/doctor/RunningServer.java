@@ -1,0 +1,113 @@
+package dev.varve.cli.doctor;
+
+import static dev.varve.protocol.Finding.Severity.ERROR;
+
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.Failure;
+import dev.varve.client.ClientOptions;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.DamageReport;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.FindingsReport;
+import dev.varve.protocol.ReceivedProblem;
+import dev.varve.protocol.Routes;
+import dev.varve.server.Checkup;
+import dev.varve.storage.io.Environment;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Asks the servers of {@code --url} for their findings. */
+final class RunningServer {
+
+    /** The id of the finding that an address gives no answer. */
+    static final String UNREACHABLE = "unreachable";
+
+    private static final int OK = 200;
+    private static final int SERVER_ERRORS = 500;
+    private static final ClientOptions ONCE = ClientOptions.defaults().withRetryFor(Duration.ZERO);
+
+    private final ConnectionOptions connection;
+    private final List<Finding> failures = new ArrayList<>();
+
+    private RunningServer(ConnectionOptions connection) {
+        this.connection = connection;
+    }
+
+    /**
+     * Returns the report of the first server that gives one, which covers its whole cluster. Each server before it is
+     * a finding.
+     *
+     * @throws Failure if a server refuses the user
+     */
+    static FindingsReport check(ConnectionOptions connection) {
+        List<URI> urls;
+        try (VarveClient all = connection.connect()) {
+            urls = all.servers();
+        }
+        RunningServer servers = new RunningServer(connection);
+        for (URI url : urls) {
+            FindingsReport report = servers.ask(url.toString());
+            if (report != null) {
+                servers.failures.addAll(report.findings());
+                return new FindingsReport(servers.failures, report.nodes(), report.missing());
+            }
+        }
+        return new FindingsReport(servers.failures, List.of(), List.of());
+    }
+
+    private @Nullable FindingsReport ask(String url) {
+        try (VarveClient client = connection.connect(url, ONCE)) {
+            VarveClient.Page page = client.page(Routes.FINDINGS + "?nodes=all");
+            if (page.status() == OK) {
+                return FindingsReport.parse(page.text());
+            }
+            ReceivedProblem problem =
+                    ReceivedProblem.parse(page.status(), page.text().getBytes(StandardCharsets.UTF_8));
+            if (problem.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
+                return ofOlderServer(client);
+            }
+            String why = problem.code().isEmpty()
+                    ? "Its status is " + page.status() + "."
+                    : ErrorMessage.ofPage(page.text());
+            if (page.status() < SERVER_ERRORS) {
+                throw new Failure(url + " refuses the request for its findings. " + why);
+            }
+            failures.add(new Finding(
+                    "not-ready",
+                    ERROR,
+                    null,
+                    url + " cannot check itself. " + why,
+                    "Read the log of that server. 'varve status' shows when it is ready."));
+        } catch (VarveException e) {
+            failures.add(new Finding(
+                    UNREACHABLE,
+                    ERROR,
+                    null,
+                    String.valueOf(e.getMessage()),
+                    "Start the server with 'varve server', or name it with --url. 'varve doctor --config FILE' or"
+                            + " 'varve doctor --data DIR' checks a server that does not start."));
+        }
+        return null;
+    }
+
+    private static FindingsReport ofOlderServer(VarveClient client) {
+        ClusterStatus status = ClusterStatus.parse(ConnectionOptions.page(client, Routes.CLUSTER));
+        // It may lack these routes, too, and the second one needs more rights there.
+        VarveClient.Page damage = client.page(Routes.DAMAGE);
+        VarveClient.Page backups = client.page(Routes.BACKUP_STATUS);
+        return Checkup.ofOlderServer(
+                status,
+                damage.status() == OK ? DamageReport.parse(damage.text()).places() : List.of(),
+                backups.status() == OK ? BackupProgress.parse(backups.text()) : null,
+                Environment.system().wallClock().instant());
+    }
+}

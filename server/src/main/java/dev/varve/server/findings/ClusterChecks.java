@@ -1,0 +1,154 @@
+package dev.varve.server.findings;
+
+import static dev.varve.protocol.Finding.Severity.ERROR;
+import static dev.varve.protocol.Finding.Severity.NOTE;
+import static dev.varve.protocol.Finding.Severity.WARNING;
+
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.ClusterStatus.Member;
+import dev.varve.protocol.Finding;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/** Checks the cluster as one node sees it. That includes nodes of older versions, which make no findings. */
+public final class ClusterChecks {
+
+    /** The limit of the alarm for Prometheus. */
+    private static final Duration CERTIFICATE_WARNING = Duration.ofDays(14);
+
+    /** The log of a node warns from here on. */
+    private static final Duration CERTIFICATE_NOTE = Duration.ofDays(30);
+
+    /** The trouble that a node with a full disk reports. */
+    private static final String FULL = "its disk is full";
+
+    private ClusterChecks() {}
+
+    /** Checks a status. A node lags if it has not applied the overdue index, which is 0 if unknown. */
+    public static List<Finding> check(ClusterStatus status, long overdueIndex, Instant now) {
+        List<Finding> found = new ArrayList<>();
+        if (status.leader() == null) {
+            found.add(new Finding(
+                    "no-leader",
+                    ERROR,
+                    null,
+                    "The cluster has no leader that " + status.node() + " knows, so writes and most reads fail.",
+                    "Start the missing nodes, or repair the network between their --raft addresses. A majority of the"
+                            + " voters must be connected. 'varve cluster status' shows them."));
+        }
+        status.members().forEach(member -> found.addAll(member(member, status.node(), overdueIndex)));
+        found.addAll(voters(status.members()));
+        found.addAll(versions(status.members()));
+        status.certificates().forEach(certificate -> found.addAll(certificate(certificate, now)));
+        return found;
+    }
+
+    private static List<Finding> member(Member member, String observer, long overdueIndex) {
+        String node = member.name();
+        String trouble = member.trouble() == null ? "." : ": " + Words.stopped(member.trouble());
+        if (!member.reachable()) {
+            return List.of(new Finding(
+                    "silent-node",
+                    WARNING,
+                    node,
+                    node + " does not answer " + observer + trouble,
+                    "Start " + node + ", or read its log and check the network to its --raft address. If it is gone"
+                            + " for good, run 'varve cluster remove " + node + "'."));
+        }
+        if (member.role().equals("failed")) {
+            return List.of(new Finding(
+                    "failed-node",
+                    ERROR,
+                    node,
+                    node + " has failed, and takes no part in the cluster.",
+                    "Read the cause in its log, check its disk with 'dmesg', and restart it."));
+        }
+        if (FULL.equals(member.trouble())) {
+            return List.of(StoreChecks.diskFull(node));
+        }
+        if (!isMember(member)) {
+            return List.of(new Finding(
+                    "not-a-member",
+                    WARNING,
+                    node,
+                    node + " runs, but is not a member" + trouble,
+                    "Wait if it has just started. Otherwise run 'varve cluster add " + node + "', or stop it."));
+        }
+        if (member.appliedIndex() < overdueIndex) {
+            return List.of(new Finding(
+                    "lagging-node",
+                    WARNING,
+                    node,
+                    node + " is more than " + CommitHistory.SECONDS + " seconds behind, with "
+                            + Words.count(member.lag(), "log record") + " to apply" + trouble,
+                    "Wait if it is catching up; 'varve cluster status' shows its progress. Otherwise check its disk"
+                            + " with 'iostat -x 1', its processors and its network."));
+        }
+        return List.of();
+    }
+
+    private static boolean isMember(Member member) {
+        return member.voter() || member.learner();
+    }
+
+    private static List<Finding> voters(List<Member> members) {
+        long voters = members.stream().filter(Member::voter).count();
+        // The count is not final while a node joins, and not known while a node has never answered.
+        if (voters == 0 || voters % 2 == 1 || !members.stream().allMatch(ClusterChecks::isMember)) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "even-voters",
+                WARNING,
+                null,
+                "The cluster has " + voters + " voters, and survives no more failures than with " + (voters - 1) + ".",
+                "Add a voter with 'varve cluster add NODE' or 'varve cluster promote NODE', or remove one with 'varve"
+                        + " cluster remove NODE'."));
+    }
+
+    private static List<Finding> versions(List<Member> members) {
+        List<Member> running = members.stream().filter(Member::reachable).toList();
+        if (running.stream().map(ClusterChecks::version).distinct().count() <= 1) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "different-versions",
+                WARNING,
+                null,
+                "The nodes run different versions: "
+                        + running.stream()
+                                .map(member -> member.name() + " " + version(member))
+                                .collect(Collectors.joining(", "))
+                        + ".",
+                "Finish the upgrade: restart the older nodes in the new version, one by one. Until then, new features"
+                        + " may be refused."));
+    }
+
+    private static String version(Member member) {
+        return Objects.requireNonNullElse(member.version(), "0.1.0"); // Only the first version reports none.
+    }
+
+    /** Checks when a certificate expires. */
+    public static List<Finding> certificate(ClusterStatus.Certificate certificate, Instant now) {
+        Duration left = Duration.between(now, certificate.expires());
+        if (!certificate.expired() && left.compareTo(CERTIFICATE_NOTE) >= 0) {
+            return List.of();
+        }
+        boolean expired = certificate.expired() || left.isNegative();
+        boolean raft = certificate.port().equals("raft");
+        return List.of(new Finding(
+                "certificate",
+                expired ? ERROR : left.compareTo(CERTIFICATE_WARNING) < 0 ? WARNING : NOTE,
+                certificate.node(),
+                "The certificate of " + certificate.node() + " for " + (raft ? "other nodes" : "clients")
+                        + (expired ? " expired" : " expires in " + Words.length(left) + ",") + " on "
+                        + certificate.expires().truncatedTo(ChronoUnit.SECONDS) + ".",
+                "Replace the file of " + (raft ? "--raft-tls-cert" : "--tls-cert") + ", or that of the authority if it"
+                        + " expires first. A restart is not needed."));
+    }
+}

@@ -1,0 +1,209 @@
+package dev.varve.server.findings;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.users.Right;
+import dev.varve.commands.users.UserTable;
+import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.FindingsReport;
+import dev.varve.protocol.NodeFacts;
+import dev.varve.protocol.NodeReports;
+import dev.varve.protocol.UnexpectedAnswerException;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.server.ServerOptions;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.Questions;
+import dev.varve.service.backup.BackupService;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Environment;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the checks for a running server. Each node checks its own machine and store. The node that is asked adds the
+ * checks of the cluster and of the backups, and compares the nodes. No check reads or writes a file. Thread-safe.
+ */
+public final class Findings {
+
+    /** The time between calls of {@link #sample}. */
+    public static final long SAMPLE_MILLIS = 1000;
+
+    /** Each key is left out if its node also has the finding of the value, which says more. */
+    private static final Map<String, String> SUPERSEDED =
+            Map.of("disk-low", "disk-full", "slow-fsync", "slow-disk", "failed-node", "log-failed");
+
+    private final ServedStore served;
+    private final ClusterAdmin admin;
+    private final BackupService backups;
+    private final ReadPool pool;
+    private final ServerOptions options;
+    private final InstantSource clock;
+    private final Machine machine;
+    private final Exposure exposure;
+    private final RecentSyncs syncs;
+    private final CommitHistory commits = new CommitHistory();
+
+    /** The last check of this node. Requests share it while it runs, so a disk that hangs blocks only one thread. */
+    @GuardedBy("this")
+    private @Nullable CompletableFuture<FindingsReport> checking;
+
+    /** Starts to measure fsyncs, and to answer the other nodes. */
+    public Findings(
+            ServedStore served,
+            ClusterAdmin admin,
+            BackupService backups,
+            ReadPool pool,
+            ServerOptions options,
+            Environment environment) {
+        this.served = served;
+        this.admin = admin;
+        this.backups = backups;
+        this.pool = pool;
+        this.options = options;
+        this.clock = environment.wallClock();
+        this.machine = new Machine(options, options.data(), Runtime.getRuntime().maxMemory(), environment);
+        this.exposure = new Exposure(options);
+        this.syncs = new RecentSyncs(environment.ticker());
+        served.addListener(syncs);
+        admin.questions()
+                .answer(
+                        Questions.Topic.FINDINGS,
+                        question -> own().thenApply(report -> report.toJson().getBytes(UTF_8)));
+    }
+
+    /** Records how far the cluster has committed, by which lagging nodes are found. */
+    public void sample() {
+        if (options.cluster() == null) {
+            return;
+        }
+        try {
+            commits.add(admin.status().members().stream()
+                    .filter(ClusterStatus.Member::voter)
+                    .mapToLong(ClusterStatus.Member::commitIndex)
+                    .max()
+                    .orElse(0));
+        } catch (StoreException e) {
+            commits.add(0); // The store is being replaced.
+        }
+    }
+
+    /**
+     * Runs the checks. Never blocks.
+     *
+     * @param allNodes true to ask the other nodes, too, which takes up to a second
+     * @return the report; a failure is a {@link ServiceException}, and is not wrapped
+     */
+    public CompletableFuture<FindingsReport> find(boolean allNodes) {
+        CompletableFuture<FindingsReport> result = new CompletableFuture<>();
+        var _ = own().thenCompose(own -> allNodes
+                        ? withOthers(own)
+                        : CompletableFuture.completedFuture(
+                                merge(own, Questions.Answers.NONE, backups.progress(), clock.instant())))
+                .whenComplete((report, failure) -> {
+                    var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
+                });
+        return result;
+    }
+
+    private static ServiceException known(Throwable failure) {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return ServiceException.ofRead(Objects.requireNonNullElse(cause, failure));
+    }
+
+    private CompletableFuture<FindingsReport> withOthers(FindingsReport own) {
+        Instant asked = clock.instant();
+        return admin.questions()
+                .askEach(Questions.Topic.FINDINGS, new byte[0])
+                .toCompletableFuture()
+                .thenCombine(
+                        backups.progressOfAll(admin.questions(), true),
+                        (others, progress) -> merge(own, others, progress, asked));
+    }
+
+    private FindingsReport merge(FindingsReport own, Questions.Answers others, BackupProgress progress, Instant asked) {
+        Instant now = clock.instant();
+        List<Finding> found = new ArrayList<>(ClusterChecks.check(admin.status(), commits.overdue(), now));
+        List<NodeFacts> nodes = new ArrayList<>(own.nodes());
+        List<NodeReports.Missing> missing = new ArrayList<>(others.missing());
+        List<Finding> ofNodes = new ArrayList<>(own.findings());
+        others.byNode().forEach((node, json) -> {
+            try {
+                FindingsReport report = FindingsReport.parse(new String(json, UTF_8));
+                ofNodes.addAll(report.findings());
+                nodes.addAll(report.nodes());
+            } catch (UnexpectedAnswerException e) {
+                missing.add(new NodeReports.Missing(node, NodeReports.Missing.FAILED));
+            }
+        });
+        found.addAll(0, NodeComparisons.disks(nodes)); // Before the lag that a slow disk causes.
+        found.addAll(ofNodes);
+        found.addAll(NodeComparisons.clocks(nodes, asked, now));
+        found.addAll(BackupChecks.check(progress, now));
+        return new FindingsReport(
+                found.stream()
+                        .distinct()
+                        .filter(each -> !isSuperseded(each, found))
+                        .toList(),
+                nodes,
+                missing);
+    }
+
+    private static boolean isSuperseded(Finding finding, List<Finding> all) {
+        String better = SUPERSEDED.get(finding.id());
+        return all.stream()
+                .anyMatch(other -> other.id().equals(better) && Objects.equals(other.node(), finding.node()));
+    }
+
+    private synchronized CompletableFuture<FindingsReport> own() {
+        if (checking != null && !checking.isDone()) {
+            return checking;
+        }
+        CompletableFuture<FindingsReport> next = new CompletableFuture<>();
+        checking = next;
+        // This does not queue behind the limit for reads: an overloaded server needs its findings most.
+        boolean taken = pool.goOn(() -> {
+            try {
+                next.complete(checkThisNode());
+            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+                next.completeExceptionally(e);
+            }
+        });
+        if (!taken) {
+            next.completeExceptionally(new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping"));
+        }
+        return next;
+    }
+
+    private FindingsReport checkThisNode() {
+        String node = served.view().node();
+        Store store = served.store();
+        List<Finding> found = new ArrayList<>(StoreChecks.health(node, store.health()));
+        found.addAll(StoreChecks.damage(
+                node, options.cluster() != null, admin.damage().places()));
+        found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
+        found.addAll(exposure.check(node, anonymousHasRights()));
+        NodeFacts facts = machine.measure(node, store.stats().fileBytes(), syncs.nanos());
+        found.addAll(MachineChecks.check(facts, exposure.onNetwork(), options.maxConnections()));
+        return new FindingsReport(found, List.of(facts), List.of());
+    }
+
+    private boolean anonymousHasRights() {
+        UserTable users = served.users().known().table();
+        return served.users().awaited() == null
+                && !(options.closedWithoutUsers() && users.isEmpty())
+                && (users.anonymous().has(Right.Kind.READ) || users.anonymous().has(Right.Kind.WRITE));
+    }
+}

@@ -1,0 +1,187 @@
+package dev.varve.server.findings;
+
+import static dev.varve.protocol.Finding.Severity.NOTE;
+import static dev.varve.protocol.Finding.Severity.WARNING;
+
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.Finding.Severity;
+import dev.varve.protocol.NodeFacts;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/** Checks the disk and the limits of one node. */
+public final class MachineChecks {
+
+    /** Fewer fsyncs say nothing about a disk. */
+    static final int SYNCS_MIN = 5;
+
+    /** Clients do not notice a shorter fsync. */
+    static final long SLOW_SYNC_MICROS = 20_000;
+
+    static final String SLOW_DISK_REMEDY =
+            "Look for other users of the disk with 'iostat -x 1', and for errors with 'dmesg'.";
+
+    /** A busy machine with a healthy disk stays below this. */
+    private static final long VERY_SLOW_SYNC_MICROS = 250_000;
+
+    /** No device confirms a write in less time. */
+    private static final long FAST_SYNC_MICROS = 10;
+
+    /** With less space a store stops rewriting its log, and soon refuses backups. */
+    private static final long FREE_BYTES_MIN = 256 << 20;
+
+    /** Descriptors for the files of a small store and of the JVM. */
+    private static final long FILES = 200;
+
+    private static final long OPEN_FILES_MIN = 4096;
+
+    private static final Set<String> IN_MEMORY = Set.of("tmpfs", "ramfs");
+    private static final Set<String> OF_CONTAINERS = Set.of("overlay", "aufs", "fuse.fuse-overlayfs");
+    private static final Set<String> REMOTE = Set.of(
+            "nfs",
+            "nfs4",
+            "cifs",
+            "smb3",
+            "smbfs",
+            "afs",
+            "ceph",
+            "lustre",
+            "fuse.glusterfs",
+            "fuse.sshfs",
+            "fuse.s3fs");
+    private static final Set<String> UNFIT = Set.of("9p", "virtiofs", "vboxsf", "vfat", "msdos", "exfat");
+
+    private final NodeFacts facts;
+    private final String node;
+    private final String place;
+
+    /** The severity of a risk to durability, which a developer's server may take. */
+    private final Severity risk;
+
+    private final List<Finding> found = new ArrayList<>();
+
+    private MachineChecks(NodeFacts facts, boolean onNetwork) {
+        this.facts = facts;
+        this.node = facts.node();
+        this.place = "The data directory of " + node + ", " + facts.directory() + ",";
+        this.risk = onNetwork ? WARNING : NOTE;
+    }
+
+    /** Checks the measurements of a node. Risks weigh more {@linkplain Exposure#onNetwork on a network}. */
+    public static List<Finding> check(NodeFacts facts, boolean onNetwork, int maxConnections) {
+        MachineChecks checks = new MachineChecks(facts, onNetwork);
+        checks.fileSystem();
+        checks.space();
+        checks.syncs();
+        checks.descriptors(maxConnections);
+        checks.memory();
+        return checks.found;
+    }
+
+    private void add(String id, Severity severity, String message, String remedy) {
+        found.add(new Finding(id, severity, node, message, remedy));
+    }
+
+    private void fileSystem() {
+        String kind = facts.fileSystem();
+        String local = "Move the data to a local disk with ext4 or XFS, and set --data.";
+        if (kind == null) {
+            return;
+        }
+        if (IN_MEMORY.contains(kind)) {
+            add("file-system", risk, place + " is in memory (" + kind + "), so a reboot deletes it.", local);
+        } else if (OF_CONTAINERS.contains(kind)) {
+            add(
+                    "file-system",
+                    risk,
+                    place + " belongs to the container (" + kind + "), and is deleted with it.",
+                    "Mount a volume there, as with 'docker run -v varve:" + facts.directory() + "'.");
+        } else if (REMOTE.contains(kind)) {
+            add(
+                    "file-system",
+                    WARNING,
+                    place + " is on a network file system (" + kind + "), where locks and fsync can fail unnoticed.",
+                    local);
+        } else if (UNFIT.contains(kind) || kind.startsWith("fuse")) {
+            add("file-system", risk, place + " is on " + kind + ", which may lose data in a power cut.", local);
+        }
+    }
+
+    private void space() {
+        Long free = facts.freeBytes();
+        Long total = facts.totalBytes();
+        if (free == null) {
+            return;
+        }
+        boolean low = free < FREE_BYTES_MIN + facts.storeBytes() / 4; // Merges need space before they free any.
+        if (low || (total != null && free < total / 20)) {
+            add(
+                    "disk-low",
+                    low ? WARNING : NOTE,
+                    "The disk of " + node + " has only " + Words.size(free) + " free"
+                            + (total == null ? "" : " of " + Words.size(total)) + ", and the store takes "
+                            + Words.size(facts.storeBytes()) + ".",
+                    StoreChecks.SPACE_REMEDY);
+        }
+    }
+
+    private void syncs() {
+        Long micros = facts.syncMicros();
+        String kind = facts.fileSystem();
+        if (micros == null || facts.syncs() < SYNCS_MIN) {
+            return;
+        }
+        String message = "An fsync takes " + Words.micros(micros) + " on " + node;
+        if (micros >= SLOW_SYNC_MICROS) {
+            add(
+                    "slow-fsync",
+                    micros >= VERY_SLOW_SYNC_MICROS ? WARNING : NOTE,
+                    message + ", and writes wait for it.",
+                    SLOW_DISK_REMEDY + " An SSD takes about 1 ms.");
+        } else if (micros < FAST_SYNC_MICROS && (kind == null || !IN_MEMORY.contains(kind))) {
+            add(
+                    "fast-fsync",
+                    risk,
+                    message + ", which is too fast for a disk: a power cut can lose acknowledged writes.",
+                    "Remove the setting that ignores fsync, such as cache=unsafe of a virtual disk, sync=disabled of"
+                            + " ZFS, or eatmydata.");
+        }
+    }
+
+    private void descriptors(int maxConnections) {
+        Long open = facts.openFiles();
+        Long max = facts.openFilesMax();
+        if (open == null || max == null) {
+            return;
+        }
+        long wanted = Math.max(65_536, 2 * Math.max(max, maxConnections));
+        String remedy = "Start the server after 'ulimit -n " + wanted + "', or with LimitNOFILE=" + wanted
+                + " in its systemd unit.";
+        if (open >= max - max / 5) {
+            add(
+                    "open-files",
+                    WARNING,
+                    node + " uses " + open + " of its " + max + " descriptors, and refuses connections near the limit.",
+                    remedy);
+        } else if (max < maxConnections + FILES) {
+            add(
+                    "open-files",
+                    max < OPEN_FILES_MIN ? risk : NOTE,
+                    node + " may open " + max + " descriptors, too few for --max-connections=" + maxConnections + ".",
+                    remedy);
+        }
+    }
+
+    private void memory() {
+        Long machine = facts.machineMemoryBytes();
+        if (machine != null && facts.memoryBytes() > machine) {
+            add(
+                    "memory",
+                    WARNING,
+                    node + " can take " + Words.size(facts.memoryBytes()) + " of memory, but its machine or container"
+                            + " has " + Words.size(machine) + ", so the system may kill it under load.",
+                    "Set --memory=" + ((machine * 3 / 4) >> 20) + "MiB, or give it more memory.");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+package dev.varve.server.findings;
+
+import static dev.varve.protocol.Finding.Severity.ERROR;
+import static dev.varve.protocol.Finding.Severity.WARNING;
+
+import dev.varve.protocol.DamageReport;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.ReplicaComparison;
+import dev.varve.storage.Health;
+import java.util.List;
+
+/** Checks the store of one node: whether it takes writes, and whether its data are intact. */
+public final class StoreChecks {
+
+    static final String SPACE_REMEDY = "Find the largest prefixes with 'varve du', and delete keys with 'varve del"
+            + " --prefix'. Or enlarge the disk, or remove other files from it.";
+
+    private StoreChecks() {}
+
+    static List<Finding> health(String node, Health health) {
+        String refuses = node + " refuses writes: " + Words.stopped(health.detail());
+        return switch (health.state()) {
+            case OK, CLOSED -> List.of(); // A closed store is being replaced, or its server stops.
+            case DISK_FULL -> List.of(diskFull(node));
+            case BLOCKED ->
+                List.of(new Finding(
+                        "store-blocked",
+                        ERROR,
+                        node,
+                        refuses,
+                        "Remove the cause, such as the owner or mode of the data directory. Writes then resume."));
+            case LOG_FAILED ->
+                List.of(new Finding(
+                        "log-failed", ERROR, node, refuses, "Check the disk with 'dmesg', and restart the server."));
+        };
+    }
+
+    static Finding diskFull(String node) {
+        return new Finding("disk-full", ERROR, node, "The disk of " + node + " is full.", SPACE_REMEDY);
+    }
+
+    /** Checks the damage that a running node knows. */
+    public static List<Finding> damage(String node, boolean inCluster, List<DamageReport.Place> places) {
+        if (places.isEmpty()) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "damage",
+                inCluster ? WARNING : ERROR,
+                node,
+                describe(node, places),
+                inCluster
+                        ? "The node repairs them from the others. Check its disk with 'dmesg'. If the damage stays,"
+                                + " start the node with an empty directory."
+                        : "Check the disk with 'dmesg', and restore a backup with 'varve restore'."));
+    }
+
+    /** Checks the damage in the directory of a stopped node. */
+    public static List<Finding> damageAtRest(
+            String node, boolean inCluster, String directory, List<DamageReport.Place> places) {
+        if (places.isEmpty()) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "damage",
+                ERROR,
+                node,
+                describe(node, places),
+                "See all damage with 'varve verify " + directory + "'. Then "
+                        + (inCluster ? "start the node with --rebuild." : "restore a backup with 'varve restore'.")));
+    }
+
+    private static String describe(String node, List<DamageReport.Place> places) {
+        DamageReport.Place first = places.getFirst();
+        return "The files of " + node + " are damaged in " + Words.count(places.size(), "place") + ", such as "
+                + first.file() + " at offset " + first.offset() + ": " + Words.stopped(first.reason());
+    }
+
+    /** Checks the last comparison that a node has made. A replica that could not be read is no difference. */
+    static List<Finding> comparison(String node, ReplicaComparison comparison) {
+        long digests = comparison.replicas().stream()
+                .filter(replica -> replica.trouble() == null)
+                .map(ReplicaComparison.Replica::digest)
+                .distinct()
+                .count();
+        if (digests <= 1) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "replicas-differ",
+                ERROR,
+                node,
+                "The nodes had different data when " + node + " last compared them.",
+                "Find the node that differs with 'varve cluster verify', sent to " + node + ". Start that node with an"
+                        + " empty directory, and verify again."));
+    }
+}

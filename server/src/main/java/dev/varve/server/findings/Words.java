@@ -1,0 +1,46 @@
+package dev.varve.server.findings;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+
+/** Formats the figures in findings. */
+final class Words {
+
+    private static final List<String> UNITS = List.of("bytes", "KiB", "MiB", "GiB", "TiB");
+
+    private Words() {}
+
+    static String size(long bytes) {
+        int unit = Math.clamp((Long.SIZE - 1 - Long.numberOfLeadingZeros(bytes)) / 10, 0, UNITS.size() - 1);
+        return unit == 0 ? count(bytes, "byte") : number(bytes / Math.pow(1024, unit)) + " " + UNITS.get(unit);
+    }
+
+    static String micros(long micros) {
+        return micros < 100 ? count(micros, "microsecond") : number(micros / 1e3) + " ms";
+    }
+
+    /** Uses the largest unit of which there are at least two. */
+    static String length(Duration time) {
+        if (time.toDays() >= 2) {
+            return count(time.toDays(), "day");
+        }
+        if (time.toHours() >= 2) {
+            return count(time.toHours(), "hour");
+        }
+        return time.toMinutes() >= 2 ? count(time.toMinutes(), "minute") : count(time.toSeconds(), "second");
+    }
+
+    static String count(long number, String noun) {
+        return String.format(Locale.ROOT, "%,d %s%s", number, noun, number == 1 ? "" : "s");
+    }
+
+    private static String number(double value) {
+        return String.format(Locale.ROOT, value < 10 ? "%.1f" : "%,.0f", value);
+    }
+
+    /** Ends a text of another layer with a full stop. */
+    static String stopped(String text) {
+        return text.endsWith(".") ? text : text + ".";
+    }
+}
