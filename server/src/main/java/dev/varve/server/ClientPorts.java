@@ -1,5 +1,7 @@
 package dev.varve.server;
 
+import dev.varve.service.admin.Questions;
+import dev.varve.server.findings.Findings;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.http.HttpListener;
@@ -146,6 +148,9 @@ final class ClientPorts {
                 waitingMemory(),
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
+        admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
+        Findings findings = new Findings(served, admin, backups, insight.checks(), options, environment);
+        loops.repeat(findings::sample, Findings.SAMPLE_MILLIS);
         Services present = new Services(
                 new KeyValueService(served, pool),
                 watches,
@@ -155,7 +160,8 @@ final class ClientPorts {
                 backups,
                 audit,
                 new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
-                insight.start(served, admin.questions(), loops, syncs, pool, this::freeBytes, environment));
+                insight.start(served, admin.questions(), loops, syncs, pool, this::freeBytes, environment),
+                findings);
         services = present;
         boolean closed = options.closedWithoutUsers();
         http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));

@@ -1,5 +1,7 @@
 package dev.varve.server;
 
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executor;
 import java.util.concurrent.CompletableFuture;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.protocol.TopLoad;
@@ -34,18 +36,26 @@ final class InsightParts {
     private final HistoryRecorder history = new HistoryRecorder();
 
     /** Reports do not use the threads for reads, because they are needed most when those are all busy. */
-    private final ThreadPoolExecutor reports = new ThreadPoolExecutor(
-            0,
-            1,
-            30,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(WAITING_MAX),
-            Thread.ofPlatform().name("varve-reports").daemon(true).factory(),
-            (task, executor) -> {
-                throw executor.isShutdown()
-                        ? new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping")
-                        : new ServiceException(ServiceException.Kind.OVERLOADED, "too many reports are waiting");
-            });
+    private final ExecutorService reports = thread("varve-reports");
+
+    /** Checks have their own thread, because they may wait for the disk. */
+    private final ExecutorService checks = thread("varve-checks");
+
+    /** Returns a thread that ends while it is not needed. */
+    private static ExecutorService thread(String name) {
+        return new ThreadPoolExecutor(
+                0,
+                1,
+                30,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                Thread.ofPlatform().name(name).daemon(true).factory());
+    }
+
+    /** The pool for the checks that make findings. */
+    ReadPool checks() {
+        return new ReadPool(checks, WAITING_MAX);
+    }
 
     /**
      * Starts to record the history, and to answer other nodes. Called once.
@@ -74,12 +84,19 @@ final class InsightParts {
                 limit -> new SlowRequests(-1, 0, List.of()),
                 () -> new TopLoad(List.of()),
                 (prefix, separator, limit, deadline) -> CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
-        return new Insight(served, questions, sources, reports, network::now);
+        ReadPool bounded = new ReadPool(reports, WAITING_MAX);
+        Executor work = task -> {
+            if (!bounded.begin(task)) {
+                throw new ServiceException(ServiceException.Kind.OVERLOADED, "too many reports are waiting");
+            }
+        };
+        return new Insight(served, questions, sources, work, network::now);
     }
 
     /** Stops the threads. Must be called before the store is closed. */
     void close() {
         reports.shutdown();
+        checks.shutdown();
         history.close();
     }
 }

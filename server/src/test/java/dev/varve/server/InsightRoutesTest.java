@@ -1,5 +1,7 @@
 package dev.varve.server;
 
+import dev.varve.protocol.NodeFacts;
+import dev.varve.protocol.FindingsReport;
 import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static dev.varve.server.SharedServer.assertProblem;
@@ -100,6 +102,12 @@ class InsightRoutesTest {
                 .allMatch(time -> time > last);
         assertThat(History.FORM.parse(get("/v1/admin/history?period=1d")).own().stepSeconds())
                 .isEqualTo(60);
+    }
+
+    @Test
+    void findingsHaveTheMeasurementsOfTheNode() {
+        FindingsReport report = FindingsReport.parse(get("/v1/admin/findings?nodes=all"));
+        assertThat(report.nodes()).map(NodeFacts::node).containsExactly("n");
     }
 
     @ParameterizedTest
@@ -222,6 +230,8 @@ class InsightRoutesTest {
             assertThat(alone.missing())
                     .map(missing -> missing.node() + " " + missing.reason())
                     .containsExactly("b silent", "c silent");
+            assertThat(FindingsReport.parse(text(cluster, "GET /v1/admin/findings?nodes=all", half)).missing())
+                    .isEqualTo(alone.missing());
         }
     }
 

@@ -22,7 +22,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
-/** The routes that tell what the nodes do: history, slow requests, load and space. */
+/** The routes that tell what the nodes do: history, slow requests, load, space and findings. */
 final class InsightEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
@@ -30,7 +30,8 @@ final class InsightEndpoints {
             endpoint(Routes.SLOW, InsightEndpoints::slow).only(NODES, LIMIT, TIMEOUT),
             endpoint(Routes.TOP, InsightEndpoints::top).only(NODES, TIMEOUT),
             endpoint(Routes.USAGE, InsightEndpoints::usage)
-                    .only(NODES, PREFIX, PREFIX64, SEPARATOR, SEPARATOR64, LIMIT, TIMEOUT));
+                    .only(NODES, PREFIX, PREFIX64, SEPARATOR, SEPARATOR64, LIMIT, TIMEOUT),
+            endpoint(Routes.FINDINGS, InsightEndpoints::findings).only(NODES, TIMEOUT));
 
     private static final int SLOW_REQUESTS_MAX = 256;
     private static final int CHILDREN_DEFAULT = 100;
@@ -41,6 +42,9 @@ final class InsightEndpoints {
 
     /** The same for the history of a day, and for usage. */
     private static final long LARGE_REPORT_BYTES = 2 << 20;
+
+    /** Findings are short. As a small request, they do not wait for the memory of large ones. */
+    private static final long FINDINGS_BYTES = 16 << 10;
 
     private InsightEndpoints() {}
 
@@ -90,6 +94,15 @@ final class InsightEndpoints {
                 LARGE_REPORT_BYTES,
                 (insight, request) ->
                         insight.usage(request.caller(), all, prefix, separator, limit, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler findings(Parameters parameters) {
+        boolean all = allNodes(parameters);
+        return (connection, request, body) -> ReportAnswer.send(
+                connection,
+                request,
+                FINDINGS_BYTES,
+                () -> connection.server().findings().find(all).thenApply(report -> AnswerWriter.utf8(report.toJson())));
     }
 
     /** @param nodeBytes the memory for each node that is asked */

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.server.findings.Findings;
 import dev.varve.server.insight.Insight;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.server.metrics.MetricsPage;
@@ -80,6 +81,11 @@ final class ServerContext extends PortContext {
     /** Tells what the nodes do. The store must be open; see {@link #awaited}. */
     Insight insight() {
         return services().insight();
+    }
+
+    /** Looks for problems. The store must be open; see {@link #awaited}. */
+    Findings findings() {
+        return services().findings();
     }
 
     /** The leader, as returned by {@link ClusterAdmin#leader}; also null while the store is not open. */

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.server.findings.Findings;
 import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
@@ -20,7 +21,8 @@ public record Services(
         BackupService backups,
         AuditLog audit,
         MetricsPage metrics,
-        Insight insight) {
+        Insight insight,
+        Findings findings) {
 
     /** Ends the watches, the waits and the audit log. Called when all connections are closed. */
     public void close() {

@@ -97,6 +97,8 @@ class EndpointsTest {
                         entry("HEAD /v1/admin/top", Permission.MONITOR),
                         entry("GET /v1/admin/usage", Permission.MONITOR),
                         entry("HEAD /v1/admin/usage", Permission.MONITOR),
+                        entry("GET /v1/admin/findings", Permission.MONITOR),
+                        entry("HEAD /v1/admin/findings", Permission.MONITOR),
                         entry("GET /v1/admin/damage", Permission.MONITOR),
                         entry("HEAD /v1/admin/damage", Permission.MONITOR),
                         entry("POST /v1/backup/holds", Permission.BACKUP),

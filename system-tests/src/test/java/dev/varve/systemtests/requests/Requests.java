@@ -149,6 +149,7 @@ final class Requests {
             MONITOR GET /v1/admin/top?nodes=all
             MONITOR_AND_READ GET /v1/admin/usage?prefix=$prefix&separator=$text&nodes=all
             BACKUP GET /v1/admin/usage
+            MONITOR GET /v1/admin/findings?nodes=all
             BACKUP POST /v1/backup/holds
             BACKUP GET /v1/backup/holds/$text/$text
             BACKUP DELETE /v1/backup/holds/$text
