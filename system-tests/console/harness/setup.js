@@ -22,6 +22,7 @@ const COMMON_HELP = `
 
   VARVE            the program. Default: ./varve
   CHROMIUM         the browser. Default: chromium on the PATH
+  PATIENCE         the limit of each wait, in seconds. Default: 60
   PORT             the first port to try for servers. Default: 19000`;
 
 let installed;

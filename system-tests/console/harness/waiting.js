@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** The limit of each wait. It is generous, because it only decides how soon a broken test ends. */
-export const PATIENCE_MS = 60_000;
+export const PATIENCE_MS = 1000 * Number(process.env.PATIENCE ?? 60);
 
 /** Repeats a check until it neither throws nor returns false, and returns its result. */
 export async function eventually(check, limitMs = PATIENCE_MS) {
