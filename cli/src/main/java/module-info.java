@@ -59,6 +59,10 @@ module dev.varve.cli {
             info.picocli;
     opens dev.varve.cli.cluster to
             info.picocli;
+    opens dev.varve.cli.doctor to
+            info.picocli;
+    opens dev.varve.cli.insight to
+            info.picocli;
     opens dev.varve.cli.inspect to
             info.picocli;
     opens dev.varve.cli.server to

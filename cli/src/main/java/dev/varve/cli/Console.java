@@ -85,9 +85,14 @@ public record Console(
         this(in, out, err, terminal, environment, ticker, false, null);
     }
 
+    /** Prints text to standard output, in UTF-8. */
+    void print(String text) throws IOException {
+        out.write(text.getBytes(StandardCharsets.UTF_8));
+    }
+
     /** Prints one line to standard output, in UTF-8. */
     public void println(String line) throws IOException {
-        out.write(line.getBytes(StandardCharsets.UTF_8));
+        print(line);
         out.write('\n');
     }
 

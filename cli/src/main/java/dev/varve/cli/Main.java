@@ -6,6 +6,9 @@ import dev.varve.cli.bench.BenchCommand;
 import dev.varve.cli.cluster.ClusterCommand;
 import dev.varve.cli.cluster.DevClusterCommand;
 import dev.varve.cli.doctor.DoctorCommand;
+import dev.varve.cli.insight.DuCommand;
+import dev.varve.cli.insight.SlowCommand;
+import dev.varve.cli.insight.TopCommand;
 import dev.varve.cli.inspect.InspectCommand;
 import dev.varve.cli.inspect.VerifyCommand;
 import dev.varve.cli.server.ServeCommand;
@@ -92,8 +95,9 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("restore", RestoreCommand::with);
         COMMANDS.put("doctor", DoctorCommand::new);
         COMMANDS.put("status", StatusCommand::new);
-
-        COMMANDS.put("status", StatusCommand::new);
+        COMMANDS.put("top", TopCommand::new);
+        COMMANDS.put("slow", SlowCommand::new);
+        COMMANDS.put("du", DuCommand::new);
         COMMANDS.put("cluster", ClusterCommand::with);
         COMMANDS.put("user", UserCommand::with);
         COMMANDS.put("whoami", WhoamiCommand::new);

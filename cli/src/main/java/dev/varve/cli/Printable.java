@@ -16,6 +16,35 @@ public final class Printable {
         return of(bytes, Integer.MAX_VALUE);
     }
 
+    /** Shows a name, such as that of a user or a node. */
+    public static String of(String name) {
+        return escape(name);
+    }
+
+    /** Shows a message as one line. Its backslashes stay, since it may quote a key that is escaped already. */
+    public static String line(String message) {
+        return escape(message.replaceAll("\\s*\n\\s*", " ")).replace("\\\\", "\\");
+    }
+
+    /** Escapes the characters that JSON allows in a string, but that a terminal would obey. */
+    public static String json(String json) {
+        StringBuilder escaped = new StringBuilder(json.length());
+        for (int i = 0; i < json.length(); i++) {
+            char c = json.charAt(i);
+            if (c >= 0x7F && isControl(c)) {
+                escaped.append("\\u%04x".formatted((int) c));
+            } else {
+                escaped.append(c);
+            }
+        }
+        return escaped.toString();
+    }
+
+    /** Returns whether a terminal would obey the character instead of showing it. */
+    public static boolean isControl(int codePoint) {
+        return Character.isISOControl(codePoint) || breaksOrReorders(codePoint);
+    }
+
     /** Shows the start of the bytes, followed by dots if there are more. */
     static String of(byte[] bytes, int charsMax) {
         byte[] head = Arrays.copyOf(bytes, (int) Math.min(bytes.length, 4L * charsMax));

@@ -3,7 +3,10 @@ package dev.varve.cli;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RequestTarget;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +21,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Lists or counts entries in the order of their keys' bytes, from one snapshot.",
             "Without bounds it lists all entries. 'export' writes them to files.",
+            "'varve ls PREFIX --folders' lists one level of the tree of keys, with sizes in place of values.",
             "A collection has its type and size in place of a value. 'get' prints its items.",
             "-o raw prints key, tab, value and line end, without escapes. -o json prints an array, as the"
                     + " server does."
@@ -35,7 +39,11 @@ final class RangeCommand implements Callable<Integer> {
     @Mixin
     private RangeOptions range = new RangeOptions();
 
-    @Parameters(index = "0", paramLabel = "START", arity = "0..1", description = "First key, inclusive.")
+    @Parameters(
+            index = "0",
+            paramLabel = "START",
+            arity = "0..1",
+            description = "First key, inclusive. With --folders: the prefix.")
     private @Nullable String start;
 
     @Parameters(index = "1", paramLabel = "END", arity = "0..1", description = "Last key, inclusive.")
@@ -53,6 +61,14 @@ final class RangeCommand implements Callable<Integer> {
     @Option(names = "--count-only", description = "Print only the number of entries.")
     private boolean countOnly;
 
+    @Option(
+            names = "--folders",
+            description = "List the keys that continue after a separator as one folder. -o raw prints only names.")
+    private boolean folders;
+
+    @Mixin
+    private SeparatorOption separator = new SeparatorOption();
+
     @Mixin
     private OutputOptions output = new OutputOptions();
 
@@ -65,6 +81,13 @@ final class RangeCommand implements Callable<Integer> {
         long most = limit == null ? Long.MAX_VALUE : limit;
         if (most < 0) {
             throw new Usage("--limit must not be negative.");
+        }
+        if (folders) {
+            listFolders(most);
+            return ExitCode.OK;
+        }
+        if (separator.isGiven()) {
+            throw new Usage("--separator needs --folders.");
         }
         RangeQuery query = range.query(keys, start, end);
         if (most == 0) { // To the server it means no limit.
@@ -88,6 +111,39 @@ final class RangeCommand implements Callable<Integer> {
             }
         }
         return ExitCode.OK;
+    }
+
+    private void listFolders(long most) throws IOException {
+        if (end != null || (start != null && range.prefix() != null)) {
+            throw new Usage("--folders takes one prefix, as in 'varve ls app/ --folders'.");
+        }
+        String text = start != null ? start : range.prefix();
+        byte[] prefix = text == null || text.isEmpty() ? new byte[0] : keys.decode(text);
+        String after = range.after();
+        RequestTarget target = FolderReader.target(prefix, separator.of(prefix))
+                .with(QueryParameters.AFTER, after == null ? null : keys.decode(after))
+                .with(QueryParameters.LIMIT, limit == null ? null : Long.toString(Math.max(1, most)))
+                .with(QueryParameters.REVERSE, reverse ? "true" : null);
+        FolderPrinter printer = new FolderPrinter(console, output.format(), keysOnly);
+        long count = 0;
+        try (VarveClient client = connection.connect();
+                FolderReader reader = new FolderReader(client, target)) {
+            for (FolderReader.Child child = reader.next(); child != null && count < most; child = reader.next()) {
+                count++;
+                if (!countOnly) {
+                    printer.print(child);
+                }
+            }
+        } catch (RefusedException e) {
+            throw FolderReader.isUnsupported(e)
+                    ? new Failure("The server is too old for --folders. Upgrade it, or list keys with --prefix.", e)
+                    : e;
+        }
+        if (countOnly) {
+            printCount(count);
+        } else {
+            printer.close();
+        }
     }
 
     private void printCount(long count) throws IOException {

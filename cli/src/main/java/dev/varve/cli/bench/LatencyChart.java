@@ -1,5 +1,6 @@
 package dev.varve.cli.bench;
 
+import dev.varve.cli.Bars;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -11,7 +12,6 @@ final class LatencyChart {
     static final double[] PERCENTILES = {50, 75, 90, 95, 99, 99.9, 99.99, 100};
 
     private static final int WIDTH_CHARS = 48;
-    private static final String EIGHTHS = " ▏▎▍▌▋▊▉█";
 
     private LatencyChart() {}
 
@@ -23,15 +23,9 @@ final class LatencyChart {
         for (double percentile : PERCENTILES) {
             long nanos = latencies.getValueAtPercentile(percentile);
             double share = (Math.log((double) Math.max(1, nanos)) - least) / (most - least);
-            lines.add("%7s %10s  %s".formatted(name(percentile), show(nanos), bar(share)));
+            lines.add("%7s %10s  %s".formatted(name(percentile), show(nanos), Bars.of(share, WIDTH_CHARS)));
         }
         return lines;
-    }
-
-    private static String bar(double share) {
-        int eighths = (int) Math.round(Math.clamp(share, 0, 1) * WIDTH_CHARS * 8);
-        String full = "█".repeat(eighths / 8);
-        return eighths % 8 == 0 ? full : full + EIGHTHS.charAt(eighths % 8);
     }
 
     /** The name of a percentile: p99.9, or max. */

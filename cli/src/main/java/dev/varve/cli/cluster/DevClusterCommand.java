@@ -119,6 +119,7 @@ public final class DevClusterCommand implements Callable<Integer> {
             if (respPort != null) {
                 console.println("redis   " + addresses(respPort));
             }
+            console.println("console http://" + HOST + httpPort + "/console/");
             console.println("try     curl -X PUT \"http://" + HOST + (httpPort + nodes - 1)
                     + "/v1/key?key=myKey\" -d \"myValue\"");
             console.out().flush();

@@ -145,7 +145,9 @@ final class Completion implements Completer {
         } else if (FILES.contains(argument.paramLabel())) {
             return files(prefix, typed);
         } else if (KEYS.contains(argument.paramLabel()) && !namesServer(line)) {
-            values.addAll(keys.find(typed, encoding(line)));
+            return keys.find(typed, encoding(line)).stream()
+                    .map(key -> new Candidate(prefix + key.text(), key.text(), null, null, null, null, !key.folder()))
+                    .toList();
         }
         return values.stream()
                 .map(value -> new Candidate(prefix + value, value, null, null, null, null, true))

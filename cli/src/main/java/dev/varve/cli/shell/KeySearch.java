@@ -1,30 +1,41 @@
 package dev.varve.cli.shell;
 
 import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Failure;
+import dev.varve.cli.FolderReader;
 import dev.varve.cli.KeyEncoding;
+import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.RefusedException;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RequestTarget;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
 
 /** Asks the server for keys that begin with what was typed. A person waits: it gives up soon, and says nothing. */
 final class KeySearch implements AutoCloseable {
 
     private static final int KEYS_MAX = 50;
+    private static final int PAGES_MAX = 10;
     private static final Duration PATIENCE = Duration.ofMillis(700);
 
     private final Map<String, String> environment;
@@ -33,6 +44,9 @@ final class KeySearch implements AutoCloseable {
     private VarveClient client;
 
     private String secret;
+
+    /** False once the server has turned out to be too old for folders. */
+    private volatile boolean hasFolders = true;
 
     /**
      * Makes ready to search, without a request.
@@ -73,7 +87,7 @@ final class KeySearch implements AutoCloseable {
             return null;
         } catch (UnreachableException e) {
             return e.getMessage();
-        } catch (VarveException answer) {
+        } catch (VarveException | Failure | JacksonException answer) {
             return null; // The user may read no keys, for example.
         }
     }
@@ -84,15 +98,26 @@ final class KeySearch implements AutoCloseable {
     }
 
     /**
-     * The first keys, and the last one: what these have in common, all keys between them have.
+     * A key, or the start that several keys have in common.
+     *
+     * @param folder true if the user will go on typing
+     */
+    record Proposal(String text, boolean folder) {}
+
+    /**
+     * The first keys and folders, and the last one: what these have in common, all between them have.
      *
      * @param typed the beginning of a key as text, also where keys are written in another encoding
      */
-    List<String> find(String typed, KeyEncoding encoding) {
-        FutureTask<List<String>> search = new FutureTask<>(() -> ask(typed, encoding));
+    List<Proposal> find(String typed, KeyEncoding encoding) {
+        return find(typed, encoding, PATIENCE);
+    }
+
+    List<Proposal> find(String typed, KeyEncoding encoding, Duration patience) {
+        FutureTask<List<Proposal>> search = new FutureTask<>(() -> ask(typed, encoding));
         Thread.ofVirtual().name("varve-complete").start(search);
         try {
-            return search.get(PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+            return search.get(patience.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             return List.of();
         } catch (InterruptedException e) {
@@ -103,12 +128,22 @@ final class KeySearch implements AutoCloseable {
         }
     }
 
-    private List<String> ask(String typed, KeyEncoding encoding) {
+    private List<Proposal> ask(String typed, KeyEncoding encoding) {
         // Half a byte or a third of a group has no bytes yet: what is whole of it is asked for.
         int whole = encoding == KeyEncoding.UTF8 ? 1 : encoding == KeyEncoding.HEX ? 2 : 4;
         String begin = typed.substring(0, typed.length() / whole * whole);
         byte[] prefix = begin.isEmpty() ? new byte[0] : encoding.decode(begin);
-        List<String> found = new ArrayList<>();
+        if (encoding == KeyEncoding.UTF8 && hasFolders) {
+            try {
+                return askByFolders(prefix);
+            } catch (RefusedException e) {
+                if (!FolderReader.isUnsupported(e)) {
+                    throw e;
+                }
+                hasFolders = false;
+            }
+        }
+        List<Proposal> found = new ArrayList<>();
         RangeQuery query = RangeQuery.prefix(prefix).withKeysOnly();
         if (add(query.withLimit(KEYS_MAX), encoding, found) == KEYS_MAX) {
             add(query.withReverse().withLimit(1), encoding, found);
@@ -117,13 +152,13 @@ final class KeySearch implements AutoCloseable {
     }
 
     /** Adds the keys that can be typed in this encoding, and returns how many there were. */
-    private int add(RangeQuery query, KeyEncoding encoding, List<String> found) {
+    private int add(RangeQuery query, KeyEncoding encoding, List<Proposal> found) {
         int count = 0;
         try (RangeReader reader = client().entriesWithTypes(query)) {
             for (Listed entry = reader.nextListed(); entry != null; entry = reader.nextListed()) {
                 String key = encoding == KeyEncoding.UTF8 ? text(entry.key()) : encoding.encode(entry.key());
                 if (key != null) {
-                    found.add(key);
+                    found.add(new Proposal(key, false));
                 }
                 count++;
             }
@@ -131,8 +166,62 @@ final class KeySearch implements AutoCloseable {
         return count;
     }
 
+    /**
+     * A slash ends a folder, and so does a colon, as is usual with Redis. The server takes only one separator, so a
+     * page can be full of one folder with a colon. The next page then starts after that folder.
+     */
+    private List<Proposal> askByFolders(byte[] prefix) {
+        RequestTarget level = FolderReader.target(prefix, new byte[] {'/'}).with(QueryParameters.READABLE_ONLY, "true");
+        Set<Proposal> found = new LinkedHashSet<>();
+        byte[] after = null;
+        for (int pages = 0; pages < PAGES_MAX && found.size() < KEYS_MAX; pages++) {
+            List<FolderReader.Child> page = read(level.with(QueryParameters.AFTER, after), KEYS_MAX);
+            page.forEach(child -> add(child, prefix.length, found));
+            if (page.size() < KEYS_MAX) {
+                return List.copyOf(found);
+            }
+            after = page.getLast().name();
+            int end = afterColon(after, prefix.length);
+            if (end > 0) { // No text has the byte 0xFF.
+                after = Arrays.copyOf(after, end + 1);
+                after[end] = (byte) 0xFF;
+            }
+        }
+        read(level.with(QueryParameters.REVERSE, "true"), 1).forEach(child -> add(child, prefix.length, found));
+        return List.copyOf(found);
+    }
+
+    private List<FolderReader.Child> read(RequestTarget target, int limit) {
+        List<FolderReader.Child> page = new ArrayList<>();
+        try (FolderReader reader =
+                new FolderReader(client(), target.with(QueryParameters.LIMIT, Integer.toString(limit)))) {
+            for (FolderReader.Child child = reader.next(); child != null; child = reader.next()) {
+                page.add(child);
+            }
+        }
+        return page;
+    }
+
+    private static void add(FolderReader.Child child, int typedBytes, Set<Proposal> found) {
+        int end = afterColon(child.name(), typedBytes);
+        String text = text(end > 0 ? Arrays.copyOf(child.name(), end) : child.name());
+        if (text != null) {
+            found.add(new Proposal(text, end > 0 || child.folder()));
+        }
+    }
+
+    /** Returns the position after the first colon from this position on, or 0 if there is none. */
+    private static int afterColon(byte[] key, int from) {
+        for (int i = from; i < key.length; i++) {
+            if (key[i] == ':') {
+                return i + 1;
+            }
+        }
+        return 0;
+    }
+
     private static @Nullable String text(byte[] key) {
         String text = EntryJson.utf8(key);
-        return text == null || text.codePoints().anyMatch(Character::isISOControl) ? null : text;
+        return text == null || text.codePoints().anyMatch(Printable::isControl) ? null : text;
     }
 }

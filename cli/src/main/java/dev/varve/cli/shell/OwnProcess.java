@@ -13,12 +13,13 @@ import java.util.Set;
 
 /**
  * Runs long commands in a process of their own, which Ctrl-C ends at any point as it does outside of the shell. They
- * also need the JVM's optimizing compiler, which the shell does without.
+ * also need the JVM's optimizing compiler, which the shell does without. {@code top} runs so because it needs the
+ * terminal for itself.
  */
 final class OwnProcess {
 
     private static final Set<String> COMMANDS =
-            Set.of("import", "export", "backup", "restore", "bench", "inspect", "verify");
+            Set.of("import", "export", "backup", "restore", "bench", "inspect", "verify", "top");
 
     private OwnProcess() {}
 
@@ -40,6 +41,9 @@ final class OwnProcess {
         command.addAll(words);
         ProcessBuilder builder =
                 new ProcessBuilder(command).redirectInput(Redirect.INHERIT).redirectError(Redirect.INHERIT);
+        if (words.getFirst().equals("top") && console.outTerminal()) {
+            builder.redirectOutput(Redirect.INHERIT);
+        }
         builder.environment().clear();
         builder.environment().putAll(console.environment());
         Process process = builder.start();

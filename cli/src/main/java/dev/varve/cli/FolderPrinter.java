@@ -1,0 +1,79 @@
+package dev.varve.cli;
+
+import dev.varve.client.CollectionInfo;
+import dev.varve.protocol.JsonText;
+import java.io.IOException;
+import java.util.Map;
+
+/** Prints the folders and keys of one level as they arrive. For one thread; {@link #close} ends the list. */
+final class FolderPrinter {
+
+    /** The name is last, so that a row of any length leaves the others aligned. */
+    private static final String ROW = "%10s  %s";
+
+    private final Console console;
+    private final OutputFormat format;
+    private final boolean keysOnly;
+    private boolean begun;
+
+    FolderPrinter(Console console, OutputFormat format, boolean keysOnly) {
+        this.console = console;
+        this.format = format;
+        this.keysOnly = keysOnly;
+    }
+
+    void print(FolderReader.Child child) throws IOException {
+        switch (format) {
+            case TABLE -> {
+                printTitles();
+                console.println(keysOnly ? Printable.of(child.name()) : row(child));
+            }
+            case JSON -> console.print((begun ? ",\n" : "[") + json(child));
+            case RAW -> {
+                console.out().write(child.name());
+                console.println("");
+            }
+        }
+        begun = true;
+    }
+
+    private void printTitles() throws IOException {
+        if (!begun && !keysOnly) {
+            console.println(ROW.formatted("BYTES", "KEY"));
+        }
+    }
+
+    private static String row(FolderReader.Child child) {
+        Map<String, Object> fields = child.fields();
+        String name = Printable.of(child.name());
+        if (fields.get("type") instanceof String type && fields.get("size") instanceof Long size) {
+            CollectionInfo collection = new CollectionInfo(child.name(), Printable.of(type), size, null);
+            name += "  (" + CollectionText.summary(collection) + ")";
+        }
+        return ROW.formatted(fields.get("bytes") instanceof Long bytes ? bytes : child.folder() ? "folder" : "-", name);
+    }
+
+    private String json(FolderReader.Child child) {
+        StringBuilder json = new StringBuilder("{");
+        child.fields().forEach((name, value) -> {
+            if (!keysOnly || name.startsWith("key") || name.startsWith("prefix")) {
+                JsonText.quote(json.append(json.length() > 1 ? "," : ""), name);
+                json.append(':');
+                if (value instanceof String text) {
+                    JsonText.quote(json, text);
+                } else {
+                    json.append(value);
+                }
+            }
+        });
+        return Printable.json(json.append('}').toString());
+    }
+
+    void close() throws IOException {
+        switch (format) {
+            case TABLE -> printTitles();
+            case JSON -> console.println(begun ? "]" : "[]");
+            case RAW -> {}
+        }
+    }
+}

@@ -1,0 +1,101 @@
+package dev.varve.cli.insight;
+
+import dev.varve.cli.Printable;
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.HistorySeries;
+import dev.varve.protocol.NodeReports;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * The state of a cluster in words.
+ *
+ * @param problems what needs action, the most severe first
+ * @param notes what explains the load, or the gaps in the reports
+ */
+record Health(List<Problem> problems, List<String> notes) {
+
+    /** A key is flooded if it gets this share of all requests, and at least this many a second. */
+    private static final double FLOOD_SHARE = 0.3;
+
+    private static final double FLOOD_RATE = 100;
+
+    /** Seconds of pacing per second, from which clients notice it. */
+    private static final double PACING = 0.1;
+
+    private static final int KEY_COLUMNS = 60;
+
+    /** A sentence about what is wrong, and one about what to do. */
+    record Problem(String message, String remedy) {}
+
+    static Health of(Snapshot snapshot) {
+        List<Problem> problems = new ArrayList<>();
+        for (Finding finding : snapshot.findings().findings()) {
+            if (finding.needsAction()) {
+                problems.add(new Problem(Printable.line(finding.message()), Printable.line(finding.remedy())));
+            }
+        }
+        List<NodeState> nodes = NodeState.of(snapshot);
+        String failing = where(nodes, HistorySeries.ERRORS, 0);
+        if (!failing.isEmpty()) {
+            problems.add(new Problem(
+                    "Requests fail on " + failing + ".", "The log of the server and 'varve status' have details."));
+        }
+        List<String> notes = new ArrayList<>();
+        Busiest busiest = Busiest.of(snapshot.load(), NodeState.SECONDS, Busiest.Rank.REQUESTS);
+        if (!busiest.keys().isEmpty() && floods(busiest, busiest.keys().getFirst())) {
+            notes.add(flood(busiest));
+        }
+        String paced = where(nodes, HistorySeries.WRITE_DELAY, PACING);
+        if (!paced.isEmpty()) {
+            notes.add("Writes are delayed on " + paced + ", because background work is behind.");
+        }
+        for (NodeReports.Missing missing : snapshot.load().missing()) {
+            boolean down = nodes.stream()
+                    .anyMatch(node ->
+                            node.name().equals(missing.node()) && !node.member().reachable());
+            if (!down) { // Otherwise a finding says so.
+                notes.add(Reports.explain(missing));
+            }
+        }
+        return new Health(problems, notes);
+    }
+
+    /** Returns the sentence for a cluster without problems. */
+    static String healthy(ClusterStatus cluster) {
+        return cluster.cluster() == null || cluster.leader() == null
+                ? "Healthy."
+                : "Healthy: " + Figures.counted(cluster.members().size(), "node") + ", and "
+                        + Printable.of(cluster.leader()) + " leads.";
+    }
+
+    /** Returns the names of the nodes on which a series is above a limit. */
+    private static String where(List<NodeState> nodes, HistorySeries series, double limit) {
+        return nodes.stream()
+                .filter(node -> node.figure(series) > limit)
+                .map(node -> Printable.of(node.name()))
+                .collect(Collectors.joining(", "));
+    }
+
+    private static boolean floods(Busiest busiest, Busiest.Row key) {
+        return Busiest.Rank.REQUESTS.of(key.rates()) >= FLOOD_RATE
+                && busiest.share(key, Busiest.Rank.REQUESTS) >= FLOOD_SHARE;
+    }
+
+    /** The reports do not say who uses which key, so the sentence only names the busiest user and client. */
+    private static String flood(Busiest busiest) {
+        Busiest.Row key = busiest.keys().getFirst();
+        List<String> senders = new ArrayList<>();
+        busiest.users().stream().limit(1).forEach(user -> senders.add("user " + withShare(busiest, user)));
+        busiest.clients().stream().limit(1).forEach(client -> senders.add("client " + withShare(busiest, client)));
+        return "The key " + Widths.cut(Figures.key(key.name()), KEY_COLUMNS) + " gets "
+                + Figures.percent(busiest.share(key, Busiest.Rank.REQUESTS)) + " of all requests."
+                + (senders.isEmpty() ? "" : " Busiest senders: " + String.join(", ", senders) + ".");
+    }
+
+    private static String withShare(Busiest busiest, Busiest.Row row) {
+        return Figures.key(row.name()) + " (" + Figures.percent(busiest.share(row, Busiest.Rank.REQUESTS)) + ")";
+    }
+}

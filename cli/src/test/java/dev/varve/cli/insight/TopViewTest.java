@@ -1,0 +1,93 @@
+package dev.varve.cli.insight;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.NodeReports;
+import dev.varve.protocol.ShownKey;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class TopViewTest {
+
+    private static final TopView VIEW = new TopView(Busiest.Rank.REQUESTS, TopView.SHORT);
+
+    private final Scene scene = new Scene();
+
+    private String screen(TopView view) {
+        return view.screen(scene.snapshot(), null, 80, 24).stream()
+                .map(line -> line.text() + "\n")
+                .collect(Collectors.joining());
+    }
+
+    @Test
+    void aSmallScreenShowsTheSlowDiskAndTheFloodedKeyAsInTheManual() throws Exception {
+        assertThat(Manual.text()).contains("```\n" + screen(VIEW) + "```\n");
+        assertThat(screen(VIEW))
+                .contains("An fsync takes 85 ms on n3", "The key shop/counter gets 80% of all requests")
+                .containsPattern("n3 +follower +1,500 +85 ms +4,200 ")
+                .containsPattern("key +80% +0 +3,600 +shop/counter\n")
+                .doesNotContain("backup");
+    }
+
+    @Test
+    void theLoadCanBeRankedByBytesAndOverFiveMinutes() {
+        assertThat(screen(VIEW.withOtherRank())).containsPattern("LAST 10 S\nkey +50% +4.3 MiB +0 B +images/logo.png");
+        assertThat(screen(VIEW.withOtherPeriod())).containsPattern("LAST 5 MIN\nkey +80% +0 +120 +shop/counter");
+    }
+
+    @Test
+    void aQuietClusterIsHealthyAndErrorsAreAProblem() {
+        scene.findings.removeFirst();
+        scene.hotWrites = 300;
+        assertThat(screen(VIEW)).contains("\nHealthy: 3 nodes, and n1 leads.\n\n");
+        scene.errors = 0.5;
+        assertThat(screen(VIEW)).contains("Requests fail on n1, n2, n3.").doesNotContain("Healthy");
+    }
+
+    @Test
+    void aNodeWithoutAReportKeepsItsRow() {
+        scene.missing = List.of(new NodeReports.Missing("n3", NodeReports.Missing.OLDER));
+        assertThat(screen(VIEW))
+                .contains("The node n3 runs an older version")
+                .containsPattern("n3 +follower +- +- +4,200 +- ");
+    }
+
+    @Test
+    void hiddenKeysOfDifferentNodesAreNotAddedUp() {
+        scene.hotKey = ShownKey.HIDDEN;
+        assertThat(screen(VIEW)).containsPattern("key +27% +0 +1,200 +\\(hidden\\)\nkey +27% ");
+    }
+
+    @Test
+    void manyProblemsLeaveRoomForTheNodesAndTheLoad() {
+        for (int i = 0; i < 9; i++) {
+            scene.findings.add(new Finding("x", Finding.Severity.WARNING, null, "Problem " + i + ".", "Mend it."));
+        }
+        assertThat(screen(VIEW)).contains("'varve top --once'", "\nn3 ", "\nkey ", "\nuser ", "\nclient ", "SLOW");
+        assertThat(VIEW.report(scene.snapshot())).contains("Problem 8. Mend it.");
+    }
+
+    @Test
+    void everySizeIsFilledExactlyAndGetsNoControlCharacter() {
+        scene.suffix = Scene.CONTROLS + "漢字😀e\u0301".repeat(20);
+        scene.hotKey = ShownKey.of(scene.suffix);
+        scene.findings.add(new Finding("x", Finding.Severity.ERROR, null, scene.suffix, scene.suffix));
+        for (int nodes : new int[] {1, 30}) {
+            scene.nodes = nodes;
+            Snapshot snapshot = scene.snapshot();
+            for (int columns : new int[] {1, 3, 4, 41, 80, 500}) {
+                for (int rows : new int[] {1, 2, 9, 24, 100}) {
+                    assertThat(VIEW.screen(snapshot, null, columns, rows))
+                            .hasSize(rows)
+                            .allSatisfy(line -> {
+                                assertThat(Widths.of(line.text())).isLessThanOrEqualTo(columns);
+                                assertThat(line.text()).doesNotContainPattern(Scene.CONTROL + "|\n|\\p{Cs}");
+                            });
+                }
+            }
+        }
+        assertThat(Widths.cut("a漢字漢字", 7)).isEqualTo("a漢...");
+    }
+}
