@@ -1,0 +1,61 @@
+// The page Keys: a tree beside the chosen key.
+import { deletePrefix } from './keys/delete.js';
+import { edit } from './keys/edit.js';
+import { button, h, href, link, may, needs, prefixes, region, render, some, toBytes } from './keys/frame.js';
+import { keyInput, typed, untyped } from './keys/notation.js';
+import { place } from './keys/place.js';
+import { STEP, tree } from './keys/tree.js';
+import { value } from './keys/value.js';
+
+/** @param {View} view */
+export function show(view) {
+  if (!prefixes('read').length) return view.root.append(needs('read'));
+  let [typing, searched] = [0, ''];
+  const search = keyInput({
+    type: 'search', 'aria-label': 'Search by prefix', placeholder: 'Search by prefix',
+    oninput() {
+      clearTimeout(typing);
+      typing = setTimeout(() => {
+        searched = typed(untyped(search.value));
+        if (!view.signal.aborted) view.go({ ...STEP, prefix: untyped(searched) }, true);
+      }, 200);
+    },
+  });
+  const list = h('div', 'stack');
+  const pane = region('Chosen key', 'chosen');
+  view.root.append(h('div', 'split', region('Tree', 'tree', search, list), pane));
+
+  const showTree = tree(view, list);
+  const showValue = value(view, pane, changed);
+  function changed() {
+    showTree(true);
+    showValue();
+  }
+
+  async function create() {
+    const { folder } = place(view);
+    const key = await edit(may('write', folder) ? folder : toBytes(prefixes('write')[0]), true);
+    if (!key) return;
+    view.go({ ...STEP, prefix: null, key });
+    changed();
+  }
+
+  function controls() {
+    const { prefix, folders } = place(view);
+    async function remove() {
+      if (!await deletePrefix(prefix)) return;
+      view.go({ ...STEP, prefix: folders.findLast((path) => path.length < prefix.length) }, true);
+      changed();
+    }
+    if (searched !== typed(prefix)) search.value = searched = typed(prefix);
+    render(view.tools, may('read', prefix) && link('Watch', href('live', { prefix: some(prefix) })),
+      prefix.length > 0 && may('write', prefix) && h('span', null, button('Delete prefix', remove, 'danger')),
+      prefixes('write').length > 0 && button('New key', create, 'primary'));
+  }
+  controls();
+  view.onchange = () => {
+    controls();
+    showTree(false);
+    showValue();
+  };
+}

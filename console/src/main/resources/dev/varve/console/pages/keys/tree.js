@@ -1,0 +1,107 @@
+// One page of one level of the tree. A step asks for the listing, and then for the sizes of its folders.
+import { TYPES } from './collection.js';
+import { put } from './edit.js';
+import {
+  NONE, badge, commands, count, empty, foldedCommands, h, link, may, member, needs, plural, prefixWords, prefixes,
+  render, size, some, table, toBytes,
+} from './frame.js';
+import { raw, same } from './notation.js';
+import { DATABASE, guess, nameOf, place } from './place.js';
+
+/** The parameters that a step to another folder removes. */
+export const STEP = { after: null, key: null, items: null, as: null };
+
+/** @param {Bytes} prefix */
+function nothing(prefix) {
+  const readable = may('read', prefix) || prefixes('read').some((own) => raw(toBytes(own)).startsWith(raw(prefix)));
+  if (prefix.length) return readable ? empty('No key begins with this prefix.') : needs('read', 'This prefix');
+  const own = prefixes('write')[0];
+  return h('div', 'stack first', h('h2', null, may('read') ? 'The store is empty' : 'Your prefixes have no keys'),
+    own !== undefined && ['Put the first key with “New key”, or from a terminal:',
+      commands(put(toBytes(`${own}hello`), toBytes('world'), ''))]);
+}
+
+/** @param {View} view @param {Bytes} prefix @param {string} separator */
+const sizes = async (view, prefix, separator) => may('monitor') && may('read', prefix)
+  && (await view.get('v1/admin/usage', { prefix: some(prefix), separator, limit: 1000 })).nodes[0];
+
+/** Returns a function that shows the present address. @param {View} view @param {HTMLElement} root */
+export function tree(view, root) {
+  /** The guessed separator of each Redis database. */
+  const guesses = new Map();
+  /** @type {Usage} */
+  let usage = { id: '' };
+  let draw = () => {};
+  let listed = '';
+  const position = () => view.href({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
+
+  /** @param {any} entry @param {Place} place */
+  function row(entry, { prefix, folder }) {
+    const bytes = nameOf(entry);
+    const isKey = 'bytes' in entry;
+    const name = bytes.length > folder.length ? bytes.subarray(folder.length) : bytes;
+    const database = !isKey && DATABASE.exec(raw(bytes));
+    const sized = isKey ? entry : usage.folders?.get(raw(bytes));
+    const about = sized?.estimated ? '≈' : '';
+    const href = view.href(isKey ? { prefix, key: bytes, items: null, as: null } : { ...STEP, prefix: bytes });
+    const current = isKey && same(bytes, view.bytes('key') ?? NONE);
+    return [raw(bytes), [
+      h('a', { href, class: isKey ? 'mono key' : 'mono folder', 'aria-current': current }, name), ' ',
+      [TYPES[entry.type]?.[0], database && `Redis database ${database[1]}`, entry.ttl && 'expires']
+        .map((text) => text && badge('', text)),
+    ], sized?.keys && about + count(sized.keys), sized && about + size(sized.bytes)];
+  }
+
+  const again = view.poll(async () => {
+    const [at, here, after] = [position(), place(view), view.bytes('after')];
+    const { prefix, folders, database } = here;
+    const known = here.separator ?? guesses.get(database);
+    const query = {
+      prefix: some(prefix), delimiter: known ?? '/', sizes: true, readable_only: true, limit: 100, after,
+    };
+    let page = await view.get('v1/keys', query);
+    if (!known && page.entries.length && same(prefix, here.folder)) {
+      guesses.set(database, query.delimiter = guess(page));
+      if (query.delimiter !== '/') page = await view.get('v1/keys', query);
+    }
+    if (at !== position()) return;
+    const [{ entries }, next, separator] = [page, member(page, 'next'), query.delimiter];
+    const id = [raw(prefix), separator, !entries.length].join();
+    if (usage.id !== id) {
+      usage = { id };
+      sizes(view, prefix, separator).then((all) => {
+        if (usage.id !== id || !all?.complete || !all.keys) return;
+        usage.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
+        usage.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
+        draw();
+      }, () => {}); // The tree works without these sizes.
+    }
+    draw = () => render(root,
+      h('div', 'head',
+        h('nav', { class: 'crumbs', 'aria-label': 'Folders', tabindex: -1 }, folders.map((path, i) => h('a', {
+          href: view.href({ ...STEP, prefix: some(path) }), class: i > 0 && 'mono',
+        }, i ? path.subarray(folders[i - 1].length) : 'All keys'))),
+        h('div', 'row', h('small', null, 'Separator'), h('div', 'tabs mono', ['/', ':'].map((each) =>
+          h('a', { href: view.href({ separator: each, after: null }), 'aria-current': each === separator }, each))))),
+      entries.length ? h('div', { key: at }, table('Keys', [
+        ['Name', (r) => r[1], 'name'], ['Keys', (r) => r[2], 'num'], ['Size', (r) => r[3], 'num'],
+      ], entries.map((/** @type {any} */ entry) => row(entry, here)), (r) => r[0]))
+        : after ? empty('No further keys.') : nothing(prefix),
+      h('div', 'head', h('small', null, usage.total), h('div', 'row',
+        after && link('First', view.href({ after: null })), next && link('Next', view.href({ prefix, after: next })))),
+      entries.length > 0 && foldedCommands({
+        call: { path: 'v1/keys', query },
+        varve: ['ls', ...prefixWords(prefix), '--folders', `--separator=${separator}`],
+      }));
+    draw();
+    // The link that had the focus is gone.
+    if (listed && listed !== at && document.activeElement === document.body) root.querySelector('nav')?.focus();
+    listed = at;
+  }, 5000);
+
+  return (/** @type {boolean} */ written) => {
+    if (written) usage.id = '';
+    if (written || listed !== position()) again();
+    else draw();
+  };
+}
