@@ -54,7 +54,10 @@ public record History(int stepSeconds, List<Long> times, List<Series> series) {
             }
             return Math.abs(value) >= 1_000 || value == Math.rint(value)
                     ? Long.toString(Math.round(value))
-                    : BigDecimal.valueOf(value).round(DIGITS).stripTrailingZeros().toPlainString();
+                    : BigDecimal.valueOf(value)
+                            .round(DIGITS)
+                            .stripTrailingZeros()
+                            .toPlainString();
         }
 
         private static Series read(JsonFields json) {

@@ -12,7 +12,7 @@ import java.util.function.UnaryOperator;
  * {"nodes":[{"node":"n1",...},{"node":"n2",...}],"missing":[{"node":"n3","reason":"silent"}]}
  * }</pre>
  *
- * The fields of a report stand beside {@code node}. Each kind of report has a {@link Form}, such as {@link
+ * The fields of a report follow the name of its node. Each kind of report has a {@link Form}, such as {@link
  * History#FORM}.
  *
  * @param nodes the reports. The first is that of the node that answers the client

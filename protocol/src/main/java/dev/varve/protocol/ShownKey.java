@@ -40,7 +40,7 @@ public final class ShownKey {
         return of(key, false);
     }
 
-    /** @param cut true if the bytes are only the start of the key */
+    /** Returns a key, or its first bytes if {@code cut} is true. */
     public static ShownKey of(byte[] key, boolean cut) {
         return new ShownKey(key.clone(), cut, false);
     }

@@ -9,15 +9,12 @@ import dev.varve.protocol.NodeReports.Node;
 import dev.varve.protocol.TopLoad.Load;
 import java.time.Instant;
 import java.util.List;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** The reports are read as they were written, and a hidden key leaves no trace in them. */
 class ReportRecordsTest {
-
-    private static final Predicate<byte[]> OWN = key -> new String(key, UTF_8).startsWith("m/");
 
     private static final List<ShownKey> KEYS = List.of(
             ShownKey.of("m/\"ü😀\"\n"),
@@ -26,6 +23,10 @@ class ReportRecordsTest {
             ShownKey.of(new byte[] {(byte) 0xff, 0}),
             ShownKey.shortened(new byte[1000]),
             ShownKey.HIDDEN);
+
+    private static boolean isOwn(byte[] key) {
+        return new String(key, UTF_8).startsWith("m/");
+    }
 
     private static <T> void assertReadAsWritten(NodeReports.Form<T> form, T report) {
         NodeReports<T> answer = new NodeReports<>(
@@ -103,11 +104,12 @@ class ReportRecordsTest {
         ShownKey before = ShownKey.of("a");
         ShownKey after = ShownKey.shortened("z".repeat(1000).getBytes(UTF_8));
 
-        TopLoad shown = top(List.of(before, own)).shownIf(OWN);
+        TopLoad shown = top(List.of(before, own)).shownIf(ReportRecordsTest::isOwn);
 
-        assertThat(shown).isEqualTo(top(List.of(own, after)).shownIf(OWN));
+        assertThat(shown).isEqualTo(top(List.of(own, after)).shownIf(ReportRecordsTest::isOwn));
         assertThat(shown).isEqualTo(top(List.of(own, ShownKey.HIDDEN)));
-        assertThat(slow(before).shownIf(OWN)).isEqualTo(slow(after).shownIf(OWN));
-        assertThat(slow(own).shownIf(OWN)).isEqualTo(slow(own));
+        assertThat(slow(before).shownIf(ReportRecordsTest::isOwn))
+                .isEqualTo(slow(after).shownIf(ReportRecordsTest::isOwn));
+        assertThat(slow(own).shownIf(ReportRecordsTest::isOwn)).isEqualTo(slow(own));
     }
 }

@@ -1,9 +1,8 @@
 package dev.varve.server;
 
-import dev.varve.service.admin.Questions;
-import dev.varve.server.findings.Findings;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.server.findings.Findings;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.metrics.LogSyncMetrics;
@@ -22,6 +21,7 @@ import dev.varve.service.KeyValueService;
 import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.service.waits.WaitingMemory;

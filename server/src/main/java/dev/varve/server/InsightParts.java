@@ -1,12 +1,9 @@
 package dev.varve.server;
 
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executor;
-import java.util.concurrent.CompletableFuture;
+import dev.varve.protocol.HistorySeries;
+import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.protocol.TopLoad;
-import dev.varve.protocol.SlowRequests;
-import dev.varve.protocol.HistorySeries;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.insight.HistoryRecorder;
 import dev.varve.server.insight.Insight;
@@ -22,6 +19,9 @@ import dev.varve.service.admin.Questions;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -83,7 +83,8 @@ final class InsightParts {
                 history,
                 limit -> new SlowRequests(-1, 0, List.of()),
                 () -> new TopLoad(List.of()),
-                (prefix, separator, limit, deadline) -> CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
+                (prefix, separator, limit, deadline) ->
+                        CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {

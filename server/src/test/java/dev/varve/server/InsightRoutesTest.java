@@ -1,14 +1,14 @@
 package dev.varve.server;
 
-import dev.varve.protocol.NodeFacts;
-import dev.varve.protocol.FindingsReport;
 import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static dev.varve.server.SharedServer.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.History;
 import dev.varve.protocol.HistorySeries;
+import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SpaceUsage;
@@ -98,7 +98,10 @@ class InsightRoutesTest {
         assertThat(history.of(HistorySeries.RESIDENT_BYTES).last() > 0)
                 .isEqualTo(Files.exists(Path.of("/proc/self/status")));
         long last = history.times().getLast();
-        assertThat(History.FORM.parse(get("/v1/admin/history?after=" + last)).own().times())
+        assertThat(History.FORM
+                        .parse(get("/v1/admin/history?after=" + last))
+                        .own()
+                        .times())
                 .allMatch(time -> time > last);
         assertThat(History.FORM.parse(get("/v1/admin/history?period=1d")).own().stepSeconds())
                 .isEqualTo(60);
@@ -173,7 +176,9 @@ class InsightRoutesTest {
             SpaceUsage usage = SpaceUsage.FORM.parse(client.answer().text()).own();
             assertThat(client.answer().status()).isEqualTo(200);
             assertThat(usage.keys()).isEqualTo(300);
-            assertThat(usage.omitted()).isPositive().isEqualTo(300 - usage.children().size());
+            assertThat(usage.omitted())
+                    .isPositive()
+                    .isEqualTo(300 - usage.children().size());
             assertThat(usage.children()).allMatch(SpaceUsage.Child::folder);
         }
         try (RawClient leaving = new RawClient(server.httpAddress(), 1024)) {
@@ -188,8 +193,10 @@ class InsightRoutesTest {
     void allNodesAnswerWithTheRightsOfTheAskerOrAreNamed(@TempDir Path directory) throws IOException {
         try (HttpCluster cluster = new HttpCluster(directory, options -> options.insight(ALL_SLOW))) {
             cluster.startAll();
-            HttpCluster.until("the user exists", () -> cluster.status("a", "PUT /v1/users/half", null, HALF) == 200
-                    || cluster.status("a", "GET /v1/users/half", null, "") == 200);
+            HttpCluster.until(
+                    "the user exists",
+                    () -> cluster.status("a", "PUT /v1/users/half", null, HALF) == 200
+                            || cluster.status("a", "GET /v1/users/half", null, "") == 200);
             String half = secret(cluster.call("a", "POST /v1/users/half/secrets", null, ""));
             for (String route : List.of("slow", "top")) {
                 String line = "GET /v1/admin/" + route + "?nodes=all";
@@ -203,15 +210,16 @@ class InsightRoutesTest {
                             && text(cluster, line, null).contains("PLANTED");
                 });
             }
-            assertThat(TopLoad.FORM.parse(text(cluster, "GET /v1/admin/top", null)).nodes())
+            assertThat(TopLoad.FORM
+                            .parse(text(cluster, "GET /v1/admin/top", null))
+                            .nodes())
                     .hasSize(1);
-            HttpCluster.until("each node counts both keys", () -> SpaceUsage.FORM
-                            .parse(text(cluster, "GET /v1/admin/usage?nodes=all", null))
-                            .nodes()
-                            .stream()
-                            .filter(node -> node.report().keys() == 2)
-                            .count()
-                    == 3);
+            HttpCluster.until(
+                    "each node counts both keys",
+                    () -> SpaceUsage.FORM.parse(text(cluster, "GET /v1/admin/usage?nodes=all", null)).nodes().stream()
+                                    .filter(node -> node.report().keys() == 2)
+                                    .count()
+                            == 3);
             HttpCluster.until("the history of each node has its fsyncs", () -> {
                 cluster.status("c", "PUT /put?key=app/own/a", null, "1");
                 return History.FORM.parse(text(cluster, "GET /v1/admin/history?nodes=all", null)).nodes().stream()
@@ -230,7 +238,8 @@ class InsightRoutesTest {
             assertThat(alone.missing())
                     .map(missing -> missing.node() + " " + missing.reason())
                     .containsExactly("b silent", "c silent");
-            assertThat(FindingsReport.parse(text(cluster, "GET /v1/admin/findings?nodes=all", half)).missing())
+            assertThat(FindingsReport.parse(text(cluster, "GET /v1/admin/findings?nodes=all", half))
+                            .missing())
                     .isEqualTo(alone.missing());
         }
     }

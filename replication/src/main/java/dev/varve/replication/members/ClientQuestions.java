@@ -64,8 +64,7 @@ public final class ClientQuestions {
             } else {
                 CallFuture call = new CallFuture();
                 transport.call(node, MessageIds.QUESTION, question, ANSWER_MILLIS, call);
-                calls.add(call.handle(
-                        (body, failure) -> body == null ? null : answers.put(node, body)));
+                calls.add(call.handle((body, failure) -> body == null ? null : answers.put(node, body)));
             }
         }
         return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))

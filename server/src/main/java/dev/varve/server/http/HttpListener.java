@@ -56,7 +56,8 @@ public final class HttpListener {
             InstantSource wallClock) {
         this.options = options;
         listened = address;
-        server = new ServerContext(limits, reads, loops.network(), security, options.insight().console());
+        server = new ServerContext(
+                limits, reads, loops.network(), security, options.insight().console());
         for (EventLoopContext loop : loops.all()) {
             HeadWriter writer = new HeadWriter();
             writer.setTime(wallClock.millis());

@@ -1,8 +1,8 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.server.findings.Findings;
 import dev.varve.server.insight.Insight;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.server.net.PortContext;
@@ -29,7 +29,8 @@ final class ServerContext extends PortContext {
     private volatile HostCheck hostCheck = HostCheck.NONE;
     private volatile boolean warmingUp;
 
-    ServerContext(SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security, boolean console) {
+    ServerContext(
+            SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security, boolean console) {
         super(limits, security);
         this.readPool = readPool;
         this.network = network;

@@ -60,7 +60,11 @@ public final class Insight {
     private final NodeSurvey<TopLoad> top;
     private final NodeSurvey<SpaceUsage> usage;
 
-    /** @param work makes and reads the reports. It throws a {@link ServiceException} if too much is waiting */
+    /**
+     * Starts to answer the other nodes.
+     *
+     * @param work makes and reads the reports. It throws a {@link ServiceException} if too much is waiting
+     */
     public Insight(ServedStore served, Questions questions, Sources sources, Executor work, LongSupplier ticker) {
         this.served = served;
         this.ticker = ticker;

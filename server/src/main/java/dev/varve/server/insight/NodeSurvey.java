@@ -76,7 +76,8 @@ final class NodeSurvey<T> {
 
     private CompletionStage<byte[]> answer(byte[] question) {
         return own(question)
-                .thenApply(report -> form.toJson(NodeReports.of(node.get(), report)).getBytes(UTF_8))
+                .thenApply(report ->
+                        form.toJson(NodeReports.of(node.get(), report)).getBytes(UTF_8))
                 .exceptionally(failure -> {
                     logger.debug("Cannot make the report {} for another node", topic, failure);
                     return FAILED;
@@ -90,9 +91,8 @@ final class NodeSurvey<T> {
      * @param shown returns what the user may see of a report
      */
     CompletionStage<byte[]> ask(byte[] question, byte @Nullable [] toOthers, UnaryOperator<T> shown) {
-        CompletionStage<Answers> others = toOthers == null
-                ? CompletableFuture.completedFuture(Answers.NONE)
-                : questions.askEach(topic, toOthers);
+        CompletionStage<Answers> others =
+                toOthers == null ? CompletableFuture.completedFuture(Answers.NONE) : questions.askEach(topic, toOthers);
         return own(question)
                 .thenCombineAsync(
                         others,

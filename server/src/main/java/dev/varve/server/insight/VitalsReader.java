@@ -48,7 +48,7 @@ public final class VitalsReader {
     private @Nullable StoreStats stats;
     private long statsNanos;
 
-    /** @param more the gauges that neither the store nor the process knows */
+    /** Creates the reader. {@code more} has the gauges that neither the store nor the process knows. */
     public VitalsReader(
             ServedStore served, LongSupplier ticker, Supplier<Totals> totals, Map<HistorySeries, LongSupplier> more) {
         this.served = served;

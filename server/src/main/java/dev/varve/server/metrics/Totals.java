@@ -4,6 +4,7 @@ import dev.varve.protocol.ErrorCode;
 import java.util.List;
 
 /** The counts of requests and fsyncs, summed over all event loops: since the start, or in an interval. Immutable. */
+@SuppressWarnings("EnumOrdinal") // The positions never leave this class.
 public final class Totals {
 
     private static final OperationKind[] KINDS = OperationKind.values();

@@ -1,14 +1,14 @@
 package dev.varve.service.admin;
 
-import java.util.TreeMap;
-import java.util.ArrayList;
-import dev.varve.replication.members.ClusterView;
 import dev.varve.protocol.NodeReports.Missing;
+import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
