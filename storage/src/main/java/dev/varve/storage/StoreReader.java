@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.AppliedWrites;
+import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.CorruptionException;
@@ -273,6 +274,17 @@ public final class StoreReader {
         try {
             return requireNonNull(state.get(keyspace, key, revision, false), "a key of a registered revision is gone")
                     .value();
+        } catch (IOException e) {
+            throw failure(e);
+        }
+    }
+
+    /** Like {@link KeySample#read}, with the failures of other reads. */
+    @SuppressWarnings("exports") // The sample is exported to the modules of the server only.
+    public boolean read(KeySample sample, int entries) {
+        requireOpen();
+        try {
+            return sample.read(entries);
         } catch (IOException e) {
             throw failure(e);
         }

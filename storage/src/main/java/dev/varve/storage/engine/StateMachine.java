@@ -457,6 +457,15 @@ public final class StateMachine implements Closeable {
         return visible.range(start, end, ascending, revision, false).reporting(this::readFailed);
     }
 
+    /**
+     * Starts a sample of the users' keys from {@code start} to {@code end}, which is exclusive, or null for no end.
+     *
+     * @param expiredMicros leaves out the keys whose deadline is not later
+     */
+    public KeySample sample(byte[] start, byte @Nullable [] end, long expiredMicros, KeySample.Visitor visitor) {
+        return new KeySample(versions, start, end, expiredMicros, visitor);
+    }
+
     /** The visible client writes that the log still has. */
     public AppliedWrites writes() {
         return new AppliedWrites(

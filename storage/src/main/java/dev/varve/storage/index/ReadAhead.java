@@ -15,6 +15,7 @@ final class ReadAhead {
     private static final int PIECE_BYTES = 256 << 10;
 
     private final BlockFile file;
+    private final int pieceBytes;
     private ByteBuffer piece = ByteBuffer.allocate(0);
     private final ByteBuffer spare = ByteBuffer.allocate(BlockCache.FRAME_BYTES);
     private long pieceOffset;
@@ -26,7 +27,12 @@ final class ReadAhead {
     private boolean unreadableAhead;
 
     ReadAhead(BlockFile file) {
+        this(file, PIECE_BYTES);
+    }
+
+    ReadAhead(BlockFile file, int pieceBytes) {
         this.file = file;
+        this.pieceBytes = pieceBytes;
     }
 
     /** The block at an offset; valid until the next call. */
@@ -39,8 +45,7 @@ final class ReadAhead {
     }
 
     private void fill(long offset, int length) throws IOException {
-        int wanted =
-                unreadableAhead ? length : (int) Math.max(length, Math.min(PIECE_BYTES, file.sizeBytes() - offset));
+        int wanted = unreadableAhead ? length : (int) Math.max(length, Math.min(pieceBytes, file.sizeBytes() - offset));
         if (piece.capacity() < wanted) {
             piece = ByteBuffer.allocate(wanted).order(ByteOrder.LITTLE_ENDIAN);
         }

@@ -21,6 +21,7 @@ final class TableCursor implements IndexCursor {
 
     private OpenTable table;
     private final @Nullable ReadAhead readAhead;
+    private final @Nullable Stride stride;
     private final BlockCursor data;
     private ByteBuffer copy = ByteBuffer.allocate(BlockCache.FRAME_BYTES + BlockBuilder.TRAILER_BYTES)
             .order(ByteOrder.LITTLE_ENDIAN);
@@ -35,7 +36,13 @@ final class TableCursor implements IndexCursor {
 
     /** @param readAhead reads the data blocks, or null to read them through the cache */
     TableCursor(OpenTable table, @Nullable ReadAhead readAhead) {
+        this(table, readAhead, null);
+    }
+
+    /** @param stride skips blocks when the cursor moves forward; null to read all */
+    TableCursor(OpenTable table, @Nullable ReadAhead readAhead, @Nullable Stride stride) {
         this.table = table;
+        this.stride = stride;
         this.readAhead = readAhead;
         this.data = new BlockCursor(table.blocks().name());
     }
@@ -136,6 +143,9 @@ final class TableCursor implements IndexCursor {
         findPath();
         if (!path().next()) {
             return false;
+        }
+        if (stride != null) {
+            stride.skip(path());
         }
         openData();
         return data.first();

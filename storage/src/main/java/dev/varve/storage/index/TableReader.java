@@ -38,6 +38,9 @@ public final class TableReader implements Closeable {
     /** Number of entries between two progress reports of a verification. */
     private static final int VERIFY_STEP = 4096;
 
+    /** The size of one read of a sample. Larger reads would mostly fetch blocks that the sample skips. */
+    private static final int SAMPLE_PIECE_BYTES = 16 << 10;
+
     /** Segment id and number of referenced bytes. */
     private static final int DICTIONARY_ENTRY_BYTES = 16;
 
@@ -52,6 +55,9 @@ public final class TableReader implements Closeable {
 
     /** Read on first use. */
     private volatile @Nullable RevisionGroups revisionGroups;
+
+    /** Measured on first use. */
+    private volatile @Nullable BlockAverages averages;
 
     /** Memory reserved for the filter. Guarded by this. */
     private int filterBytes;
@@ -405,6 +411,22 @@ public final class TableReader implements Closeable {
     public IndexCursor sequentialCursor() throws IOException {
         OpenTable table = load();
         return new TableCursor(table, new ReadAhead(table.blocks()));
+    }
+
+    /** A forward cursor that reads only the blocks that a stride chooses, past the cache. */
+    public IndexCursor sampleCursor(Stride stride) throws IOException {
+        OpenTable table = load();
+        stride.enter(this);
+        return new TableCursor(table, new ReadAhead(table.blocks(), SAMPLE_PIECE_BYTES), stride);
+    }
+
+    BlockAverages averages() throws IOException {
+        BlockAverages known = averages;
+        if (known == null) {
+            known = BlockAverages.measure(load(), info);
+            averages = known;
+        }
+        return known;
     }
 
     /** Reads every block of the table, and verifies its checksums and the order of its entries. */

@@ -279,15 +279,24 @@ public record Levels(List<List<TableReader>> levels) {
      */
     List<LevelCursor> cursors(LevelCursor.Opener opener) {
         List<LevelCursor> cursors = new ArrayList<>();
+        for (List<TableReader> run : runs()) {
+            cursors.add(new LevelCursor(run, opener));
+        }
+        return cursors;
+    }
+
+    /** Each table of level 0, and each other level that has tables, newest first. */
+    List<List<TableReader>> runs() {
+        List<List<TableReader>> runs = new ArrayList<>();
         for (TableReader table : levels.getFirst()) {
-            cursors.add(new LevelCursor(List.of(table), opener));
+            runs.add(List.of(table));
         }
         for (List<TableReader> tables : levels.subList(1, levels.size())) {
             if (!tables.isEmpty()) {
-                cursors.add(new LevelCursor(tables, opener));
+                runs.add(tables);
             }
         }
-        return cursors;
+        return runs;
     }
 
     /**

@@ -2,6 +2,7 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.Stretch;
 import dev.varve.storage.index.TableReader;
 import java.io.IOException;
@@ -17,6 +18,7 @@ final class UncoveredCursor implements IndexCursor {
 
     private final TableReader table;
     private final RangeCover.Walk ranges;
+    private final LevelCursor.Opener opener;
     private @Nullable IndexCursor opened;
 
     /**
@@ -29,6 +31,11 @@ final class UncoveredCursor implements IndexCursor {
     private boolean isHidden;
 
     UncoveredCursor(TableReader table, RangeCover.Walk ranges) {
+        this(table, ranges, VersionCursor.REUSING);
+    }
+
+    UncoveredCursor(TableReader table, RangeCover.Walk ranges, LevelCursor.Opener opener) {
+        this.opener = opener;
         this.table = table;
         this.ranges = ranges;
     }
@@ -36,7 +43,7 @@ final class UncoveredCursor implements IndexCursor {
     private IndexCursor source() throws IOException {
         IndexCursor source = opened;
         if (source == null) {
-            source = table.cursor();
+            source = opener.open(table);
             opened = source;
         }
         return source;
