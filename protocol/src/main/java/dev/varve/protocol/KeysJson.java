@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Encodes the answer of {@code GET /v1/keys} into buffers of any size: one object with all entries, or a line for each
  * entry (NDJSON). Both end with where the next page begins, so a client can tell a whole answer from a part of one.
  *
- * <p>Call {@link #begin}, then {@link #entry}, {@link #collection} or {@link #part} for each entry, and {@link #end}.
+ * <p>Call {@link #begin}, then a method such as {@link #entry} or {@link #folder} for each entry, and {@link #end}.
  * After each of these calls, call {@link #drain} until it returns true. Not thread-safe.
  */
 public final class KeysJson {
@@ -20,6 +20,8 @@ public final class KeysJson {
     private static final byte[] NOTHING = {};
     private static final byte[] NEXT = EntriesJson.memberBegin("", "next");
     private static final byte[] NEXT64 = EntriesJson.memberBegin("", "next64");
+    private static final byte[] PREFIX = EntriesJson.memberBegin("{", QueryParameters.PREFIX);
+    private static final byte[] PREFIX64 = EntriesJson.memberBegin("{", QueryParameters.PREFIX64);
     private static final byte[] END = JsonPieces.ascii("\"}\n");
 
     private static final byte[] QUOTE = JsonPieces.ascii("\"");
@@ -103,6 +105,50 @@ public final class KeysJson {
         items = itemsOfPart;
         item = 0;
         partEnd = entryEnd("]", expiresInMillis);
+    }
+
+    /** Adds a folder. */
+    public void folder(byte[] prefix) {
+        pieces.literal(lines || first ? NOTHING : COMMA);
+        pieces.shortMember(PREFIX, PREFIX64, prefix);
+        pieces.literal(entryEnd(-1));
+        first = false;
+    }
+
+    /**
+     * Adds a key with its size in place of its value.
+     *
+     * @param type the type of a collection; null for a string
+     * @param size the number of members of a collection
+     * @param revision the revision of the key, as text
+     */
+    public void sized(byte[] key, @Nullable String type, long size, long bytes, String revision, long expiresInMillis) {
+        key(key);
+        String members = type == null ? "\"" : ItemsJson.afterKey(type, ItemsJson.SIZE) + size;
+        pieces.literal(
+                entryEnd(members + ",\"bytes\":" + bytes + ",\"revision\":\"" + revision + "\"", expiresInMillis));
+    }
+
+    /**
+     * Adds the whole answer of {@code GET /v1/items}, which is one line.
+     *
+     * @param revision the revision of the key, as text
+     * @param next where the next page begins, as text that needs no escapes; null if this page is the last one
+     */
+    public void itemPage(
+            byte[] key,
+            String type,
+            long size,
+            String revision,
+            List<List<byte[]>> itemsOfPage,
+            @Nullable String next,
+            long expiresInMillis) {
+        key(key);
+        pieces.literal(JsonPieces.ascii(ItemsJson.afterKey(type, ItemsJson.SIZE) + size + ",\"revision\":\"" + revision
+                + "\",\"" + ItemsJson.ITEMS + "\":["));
+        items = itemsOfPage;
+        item = 0;
+        partEnd = entryEnd("],\"next\":" + (next == null ? "null" : "\"" + next + "\""), expiresInMillis);
     }
 
     private void key(byte[] key) {

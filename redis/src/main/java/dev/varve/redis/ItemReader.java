@@ -3,6 +3,7 @@ package dev.varve.redis;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -25,6 +26,7 @@ public final class ItemReader {
 
     private final Rows rows;
     private final Items items;
+    private final boolean membersOnly;
     private final int itemsMax;
 
     /** Whether the rows are visited as they were inserted, which a small hash or set shows to its clients. */
@@ -40,12 +42,37 @@ public final class ItemReader {
 
     private boolean hasNext = true;
 
+    /** Reads all items, from which an equal collection can be built. */
     public ItemReader(byte[] key, Rows rows) {
+        this(key, rows, false, Integer.MAX_VALUE);
+    }
+
+    private ItemReader(byte[] key, Rows rows, boolean membersOnly, long limit) {
         this.rows = rows;
         this.items = Items.of(rows.type());
-        this.itemsMax = Math.max(1, ROWS_BYTES_MAX / (2 * (key.length + ROW_BYTES)));
-        this.asInserted = rows.isSmall() && (rows.type() == KeyType.HASH || rows.type() == KeyType.SET);
+        this.membersOnly = membersOnly;
+        this.itemsMax = Math.clamp(limit, 1, Math.max(1, ROWS_BYTES_MAX / (2 * (key.length + ROW_BYTES))));
+        this.asInserted = !membersOnly && rows.isSmall() && (rows.type() == KeyType.HASH || rows.type() == KeyType.SET);
         this.from = items.from(rows);
+    }
+
+    /**
+     * Reads only the members, or a stream's entries.
+     *
+     * @param position any bytes, usually the {@link #position} of an earlier reader; empty for the first member
+     * @param limit the most items of a part
+     */
+    public static ItemReader members(byte[] key, Rows rows, byte[] position, long limit) {
+        ItemReader reader = new ItemReader(key, rows, true, limit);
+        if (Arrays.compareUnsigned(position, reader.from) > 0) {
+            reader.from = position;
+        }
+        return reader;
+    }
+
+    /** Returns where the next part begins. It stays valid if the collection changes. */
+    public byte[] position() {
+        return from;
     }
 
     /** Returns whether a part follows. Every collection has at least one. */
@@ -82,7 +109,7 @@ public final class ItemReader {
             return true;
         });
         taken += part.size();
-        if (!hasNext) {
+        if (!hasNext && !membersOnly) {
             part.addAll(items.lastItems(rows));
         }
         return part;
@@ -93,7 +120,10 @@ public final class ItemReader {
             long[] index = {0};
             rows.forEach(row -> index[0]++ < taken || visitor.visit(row));
         } else {
-            rows.scan(from, items.to(rows), false, visitor);
+            byte[] to = membersOnly ? items.membersTo(rows) : items.to(rows);
+            if (Arrays.compareUnsigned(from, to) < 0) {
+                rows.scan(from, to, false, visitor);
+            }
         }
     }
 }

@@ -43,6 +43,11 @@ public interface Items {
     /** Returns the end of those suffixes, which is exclusive. Reads only the head. */
     byte[] to(Rows rows);
 
+    /** Returns the end of the suffixes of the items that {@link #size} counts. Reads only the head. */
+    default byte[] membersTo(Rows rows) {
+        return to(rows);
+    }
+
     /** Returns the item for which a row stands. */
     List<byte[]> item(Rows.Row row);
 

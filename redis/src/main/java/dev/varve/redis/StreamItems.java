@@ -37,6 +37,11 @@ public final class StreamItems implements Items {
     }
 
     @Override
+    public byte[] membersTo(Rows rows) {
+        return new byte[] {Layout.ENTRY + 1};
+    }
+
+    @Override
     public List<byte[]> item(Rows.Row row) {
         byte[] suffix = row.suffix();
         return switch (suffix[0]) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -57,6 +58,72 @@ class CollectionRoutesTest extends SharedServer {
                 .replaceFirst("\\{'next':'?(\\w+).*\n$", "$1")
                 .lines()
                 .toList();
+    }
+
+    // ---- Pages of one collection ----
+
+    /** Returns the items of each page. */
+    private List<String> itemPages(String query) throws IOException {
+        List<String> pages = new ArrayList<>();
+        String after = "";
+        do {
+            Answer answer = send("GET /v1/items?" + query + after, "");
+            assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+            String page = answer.text().replace('"', '\'');
+            int next = page.lastIndexOf("],'next':");
+            pages.add(page.substring(page.indexOf("'items':[") + 9, next));
+            String position = page.substring(next + 9).replaceAll("['}\n]", "");
+            after = position.equals("null") ? "" : "&after=" + position;
+        } while (!after.isEmpty());
+        return pages;
+    }
+
+    @Test
+    void aPageDescribesItsCollection() throws IOException {
+        String revision = put("{'key':'z','type':'zset','items':[['a',2],['b',1]],'ttl':'1h'}");
+        assertThat(send("GET /v1/items?key=z", "").text().replace('"', '\'').replaceFirst("\\d+ms", "Nms"))
+                .isEqualTo("{'key':'z','type':'zset','size':2,'revision':'" + revision
+                        + "','items':[['b','1'],['a','2']],'next':null,'ttl':'Nms'}\n");
+        assertThat(itemPages("key=jobs&limit=2")).containsExactly("'a',{'base64':'/wA='}", "''");
+        assertThat(itemPages("key=jobs&after=____")).containsExactly("");
+        assertProblem(send("GET /v1/items?key=jobs&after=*", ""), 400, "malformed-parameter");
+        assertProblem(send("GET /v1/items?key=city", ""), 409, "wrong-type");
+        assertProblem(send("GET /v1/items?key=none", ""), 404, "key-not-found");
+        assertThat(client.send(head("HEAD /v1/items?key=none"))
+                        .answerWithoutBody()
+                        .status())
+                .isEqualTo(404);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            hash   | ['f#','v']
+            set    | 'm#'
+            list   | 'e#'
+            zset   | ['m#','#']
+            stream | ['entry','#-0','f','v']
+            """)
+    void pagesHaveEachMemberOnce(String type, String item) throws IOException {
+        for (int size : new int[] {5, 101}) {
+            List<String> items = IntStream.rangeClosed(1, size)
+                    .mapToObj(i -> item.replace("#", Integer.toString(i)))
+                    .toList();
+            String group = type.equals("stream") ? ",['group','g','0-0','0']" : "";
+            put("{'key':'c','type':'" + type + "','items':[" + String.join(",", items) + group + "]}");
+            List<String> pages = itemPages("key=c&limit=1");
+            assertThat(pages).containsExactlyInAnyOrderElementsOf(items);
+            assertThat(type.equals("hash") || type.equals("set") || pages.equals(items))
+                    .as("in order")
+                    .isTrue();
+            assertThat(itemPages("key=c")).hasSize(Math.ceilDiv(size, 100));
+        }
+    }
+
+    @Test
+    void aLargeItemIsAPageOfItsOwn() throws IOException {
+        String large = "'" + "v".repeat(300_000) + "'";
+        put("{'key':'c','type':'list','items':['a'," + large + ",'b']}");
+        assertThat(itemPages("key=c")).containsExactly("'a'", large, "'b'");
     }
 
     // ---- One key ----

@@ -71,7 +71,8 @@ class KeyRoutesTest extends SharedServer {
                 "varve-revision", token(later),
                 "content-length", "3",
                 "content-type", "application/octet-stream",
-                "x-content-type-options", "nosniff");
+                "x-content-type-options", "nosniff",
+                "content-security-policy", "sandbox");
         assertThat(headers(read)).isEqualTo(expected);
         assertThat(get("read", "Accept: application/json").text()).isEqualTo("ann");
         assertThat(headers(client.send(head("HEAD /v1/key?key=read")).answerWithoutBody()))

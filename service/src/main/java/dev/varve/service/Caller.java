@@ -133,12 +133,14 @@ public final class Caller {
     }
 
     /**
-     * Checks that the caller may read or write all keys of a range.
+     * Checks that the caller may read or write all keys that a range can show.
      *
      * @throws ServiceException if not
      */
     public void require(Permission permission, RangeQuery range) {
-        if (!user.may(kind(permission), range.asked())) {
+        if (range.isReadableOnly()) {
+            require(permission);
+        } else if (!user.may(kind(permission), range.asked())) {
             throw refusal(permission, range.asked());
         }
     }

@@ -160,6 +160,15 @@ public final class KeyValueService {
     }
 
     /**
+     * Reads one page of the members of a collection. The caller needs the right to read the key.
+     *
+     * @param position the {@link ItemsReader.Page#next} of the page before; empty for the first page
+     */
+    public void items(Caller caller, byte[] key, byte[] position, long limit, ReadTerms terms, ItemsReader reader) {
+        read(caller, terms, reader, reading -> new ItemsRead(reading, key, position, limit, reader).begin());
+    }
+
+    /**
      * Reads the keys in the ranges of the reader that the caller may read. Others are left out.
      *
      * @param cursor 0 for all keys, or a {@linkplain #cursor cursor} of any node for those that follow its key

@@ -6,9 +6,9 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.ItemReader;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
-import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -28,18 +28,23 @@ public final class RangeEntries implements AutoCloseable {
         COLLECTION,
         /** Some items of a collection. */
         PART,
+        /** A folder, in place of its keys. */
+        FOLDER,
         /** Nothing to show, such as a collection that the query leaves out. */
         NOTHING,
         /** The end of the range, or its limit. */
         END
     }
 
+    private static final List<KeyRange> WHOLE = List.of(KeyRange.prefix(new byte[0]));
+
     private final Reading reading;
     private final Store store;
     private final RangeQuery query;
+    private final List<KeyRange> readable;
     private long left;
     private @Nullable Snapshot snapshot;
-    private @Nullable StoredCursor cursor;
+    private @Nullable ListCursor cursor;
 
     /** The head of the present key, once it was decoded. */
     private @Nullable Head head;
@@ -53,6 +58,9 @@ public final class RangeEntries implements AutoCloseable {
         this.reading = reading;
         this.store = reading.store;
         this.query = query;
+        this.readable = query.isReadableOnly()
+                ? ReadableKeys.parts(reading.caller.current().user(), query.keys())
+                : WHOLE;
         this.left = query.limit();
     }
 
@@ -76,7 +84,7 @@ public final class RangeEntries implements AutoCloseable {
                 return Step.PART;
             }
             Step step = left > 0 ? nextKey() : Step.END;
-            left -= step == Step.STRING || step == Step.COLLECTION ? 1 : 0;
+            left -= step == Step.NOTHING || step == Step.END ? 0 : 1;
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
@@ -90,13 +98,17 @@ public final class RangeEntries implements AutoCloseable {
 
     private Step nextKey() {
         head = null;
-        if (!open().next()) {
-            return Step.END;
-        }
-        if (!open().isHead()) {
-            return Step.STRING;
-        }
-        return query.shown() == RangeQuery.Shown.NOTHING ? Step.NOTHING : Step.COLLECTION;
+        return switch (open().next()) {
+            case END -> Step.END;
+            case NOTHING -> Step.NOTHING;
+            case FOLDER -> Step.FOLDER;
+            case KEY -> {
+                if (!open().entry().isHead()) {
+                    yield Step.STRING;
+                }
+                yield query.shown() == RangeQuery.Shown.NOTHING ? Step.NOTHING : Step.COLLECTION;
+            }
+        };
     }
 
     /**
@@ -113,27 +125,41 @@ public final class RangeEntries implements AutoCloseable {
         }
     }
 
-    /** The key of the present entry. */
+    /** The key of the present entry, or the present folder. */
     public byte[] key() {
         return open().key();
     }
 
     /** The value of the present string. The query must ask for values. */
     public byte[] value() {
-        if (open().isHead()) {
+        if (open().entry().isHead()) {
             throw new IllegalStateException("a collection has no value");
         }
-        return open().value();
+        try {
+            return open().entry().value();
+        } catch (RuntimeException e) {
+            throw ServiceException.ofRead(e);
+        }
     }
 
     /** The type of the present entry. */
     public KeyType type() {
-        return open().isHead() ? head().type() : KeyType.STRING;
+        return open().entry().isHead() ? head().type() : KeyType.STRING;
     }
 
     /** The number of members of the present collection. */
     public long size() {
         return head().size();
+    }
+
+    /** The length of the present string, which is not read, or the stored size of the present collection. */
+    public long bytes() {
+        return open().entry().isHead() ? head().storedBytes() : open().entry().valueLength();
+    }
+
+    /** The revision of the write that set the present key. */
+    public RevisionToken keyRevision() {
+        return new RevisionToken(store.incarnation(), open().entry().revision());
     }
 
     /** The number of the present part, from 0. */
@@ -156,7 +182,7 @@ public final class RangeEntries implements AutoCloseable {
     private Head head() {
         try {
             if (head == null) {
-                head = Head.decode(open().value());
+                head = Head.decode(open().entry().value());
             }
             return head;
         } catch (RuntimeException e) {
@@ -166,12 +192,13 @@ public final class RangeEntries implements AutoCloseable {
 
     /** The time until the key of the present entry expires; -1 if it never does. */
     public long expiresInMillis() {
-        return ValueRead.expiresInMillis(reading.served, open().deadlineMicros());
+        return ValueRead.expiresInMillis(reading.served, open().entry().deadlineMicros());
     }
 
     /** The revision of the state that is read. */
     public long revision() {
-        return open().snapshotRevision();
+        open();
+        return requireNonNull(snapshot).revision();
     }
 
     /** The same revision as clients see it. */
@@ -189,10 +216,10 @@ public final class RangeEntries implements AutoCloseable {
         }
     }
 
-    private StoredCursor open() {
+    private ListCursor open() {
         if (cursor == null) {
             snapshot = reading.snapshot();
-            cursor = StoredKeys.of(snapshot).keys(query.keys(), query.order(), query.withValues());
+            cursor = new ListCursor(StoredKeys.of(snapshot), query, readable);
         }
         return cursor;
     }

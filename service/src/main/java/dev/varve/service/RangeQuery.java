@@ -14,27 +14,30 @@ public final class RangeQuery {
         ITEMS
     }
 
+    /** What a range shows of its keys. */
+    private record Form(
+            boolean withValues, Shown shown, @Nullable Folders folders, boolean readableOnly) {}
+
+    private static final Form PLAIN = new Form(true, Shown.NOTHING, null, false);
+
     private final KeyRange asked;
     private final KeyRange keys;
     private final Order order;
     private final long limit;
-    private final boolean withValues;
-    private final Shown shown;
+    private final Form form;
     private final boolean bounded;
 
-    private RangeQuery(
-            KeyRange asked, KeyRange keys, Order order, long limit, boolean withValues, Shown shown, boolean bounded) {
+    private RangeQuery(KeyRange asked, KeyRange keys, Order order, long limit, Form form, boolean bounded) {
         this.asked = asked;
         this.keys = keys;
         this.order = order;
         this.limit = limit;
-        this.withValues = withValues;
-        this.shown = shown;
+        this.form = form;
         this.bounded = bounded;
     }
 
     private static RangeQuery of(KeyRange asked, boolean bounded) {
-        return new RangeQuery(asked, asked, Order.ASCENDING, Long.MAX_VALUE, true, Shown.NOTHING, bounded);
+        return new RangeQuery(asked, asked, Order.ASCENDING, Long.MAX_VALUE, PLAIN, bounded);
     }
 
     /** The entries from {@code start} to {@code end}, both inclusive. */
@@ -58,7 +61,7 @@ public final class RangeQuery {
     }
 
     /**
-     * The same entries, but only those that follow a key in the order of reading.
+     * The same entries, but only those that follow a key, and its folder, in the order of reading.
      *
      * @param key null for all
      */
@@ -66,33 +69,51 @@ public final class RangeQuery {
         if (key == null) {
             return this;
         }
-        KeyRange rest = order == Order.ASCENDING ? keys.after(key) : keys.before(key);
-        return new RangeQuery(asked, rest, order, limit, withValues, shown, bounded);
+        boolean ascending = order == Order.ASCENDING;
+        byte[] folder = form.folders == null ? null : form.folders.of(key);
+        KeyRange rest = folder != null
+                ? Folders.after(keys, folder, ascending)
+                : ascending ? keys.after(key) : keys.before(key);
+        return new RangeQuery(asked, rest, order, limit, form, bounded);
     }
 
     /** The same entries from the last key to the first one. */
     public RangeQuery descending() {
-        return new RangeQuery(asked, keys, Order.DESCENDING, limit, withValues, shown, bounded);
+        return new RangeQuery(asked, keys, Order.DESCENDING, limit, form, bounded);
     }
 
     /** The first entries, at most so many. */
     public RangeQuery limit(long entries) {
-        return new RangeQuery(asked, keys, order, entries, withValues, shown, bounded);
+        return new RangeQuery(asked, keys, order, entries, form, bounded);
     }
 
     /** The same entries without their values, which are then not read. */
     public RangeQuery keysOnly() {
-        return new RangeQuery(asked, keys, order, limit, false, shown, bounded);
+        return with(new Form(false, form.shown, form.folders, form.readableOnly));
     }
 
     /** The same entries, and the collections with their types and sizes. Otherwise a range leaves them out. */
     public RangeQuery withTypes() {
-        return new RangeQuery(asked, keys, order, limit, withValues, Shown.TYPES, bounded);
+        return with(new Form(form.withValues, Shown.TYPES, form.folders, form.readableOnly));
     }
 
     /** The same entries, and the collections with their items. The limit counts keys. */
     public RangeQuery withItems() {
-        return new RangeQuery(asked, keys, order, limit, withValues, Shown.ITEMS, bounded);
+        return with(new Form(form.withValues, Shown.ITEMS, form.folders, form.readableOnly));
+    }
+
+    /** The same entries, but each folder in place of its keys. Call it before {@link #after}. */
+    public RangeQuery inFolders(Folders folders) {
+        return with(new Form(form.withValues, form.shown, folders, form.readableOnly));
+    }
+
+    /** The same entries without those that the caller may not read. Otherwise the caller needs the right for all. */
+    public RangeQuery readableOnly() {
+        return with(new Form(form.withValues, form.shown, form.folders, true));
+    }
+
+    private RangeQuery with(Form other) {
+        return new RangeQuery(asked, keys, order, limit, other, bounded);
     }
 
     /** True if the range has a prefix, or a start and an end. Others may hold more keys than their author thinks. */
@@ -118,10 +139,19 @@ public final class RangeQuery {
     }
 
     Shown shown() {
-        return shown;
+        return form.shown;
     }
 
     boolean withValues() {
-        return withValues;
+        return form.withValues;
+    }
+
+    @Nullable
+    Folders folders() {
+        return form.folders;
+    }
+
+    boolean isReadableOnly() {
+        return form.readableOnly;
     }
 }

@@ -31,17 +31,19 @@ final class ReadableKeys implements AutoCloseable {
      */
     ReadableKeys(Reading reading, User user, List<KeyRange> within, byte @Nullable [] after) {
         List<KeyRange> readable = new ArrayList<>();
-        List<byte[]> prefixes = prefixes(user);
         for (KeyRange range : within) {
-            for (byte[] prefix : prefixes) {
-                KeyRange common = intersection(after == null ? range : range.after(after), KeyRange.prefix(prefix));
-                if (!common.isEmpty()) {
-                    readable.add(common);
-                }
-            }
+            readable.addAll(parts(user, after == null ? range : range.after(after)));
         }
         this.reading = reading;
         this.ranges = readable.iterator();
+    }
+
+    /** Returns the parts of a range that a user may read, in order and without overlaps. */
+    static List<KeyRange> parts(User user, KeyRange range) {
+        return prefixes(user).stream()
+                .map(prefix -> intersection(range, KeyRange.prefix(prefix)))
+                .filter(common -> !common.isEmpty())
+                .toList();
     }
 
     /** Returns the prefixes of the user's rights, in order and without overlaps. */
@@ -62,7 +64,8 @@ final class ReadableKeys implements AutoCloseable {
         return found;
     }
 
-    private static KeyRange intersection(KeyRange one, KeyRange other) {
+    /** Returns the keys that are in both ranges. */
+    static KeyRange intersection(KeyRange one, KeyRange other) {
         byte[] start = Arrays.compareUnsigned(one.start(), other.start()) >= 0 ? one.start() : other.start();
         byte[] end = other.end();
         KeyRange from = new KeyRange(start, one.end());

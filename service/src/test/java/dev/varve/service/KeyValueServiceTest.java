@@ -19,11 +19,13 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.users.ServedUsers;
 import dev.varve.service.admin.UserAdmin;
+import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
@@ -137,8 +139,10 @@ class KeyValueServiceTest {
         @Override
         public void range(RangeEntries entries, long revision, long lag) {
             try (entries) {
-                while (entries.step() == RangeEntries.Step.STRING) {
-                    told.add(new String(entries.key(), US_ASCII) + "=" + new String(entries.value(), US_ASCII));
+                RangeEntries.Step step;
+                while ((step = entries.step()) == RangeEntries.Step.STRING || step == RangeEntries.Step.FOLDER) {
+                    String value = step == RangeEntries.Step.FOLDER ? "" : "=" + new String(entries.value(), US_ASCII);
+                    told.add(new String(entries.key(), US_ASCII) + value);
                 }
             }
         }
@@ -223,6 +227,28 @@ class KeyValueServiceTest {
                 TERMS,
                 reader);
         assertThat(reader.told).containsExactly("b=b", "c=c");
+    }
+
+    @Test
+    void aFolderOfManyKeysTakesOneStepAndFewBlocks() {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 30_000; i++) {
+            batch.put((i % 3 + "/" + i).getBytes(US_ASCII), new byte[100]);
+        }
+        store.write(batch, Durability.ACCEPTED);
+        store.flush();
+        RangeQuery tree = RangeQuery.prefix(new byte[0]).inFolders(new Folders(new byte[0], new byte[] {'/'}));
+        for (RangeQuery query : List.of(tree, tree.descending())) {
+            long before = blocksRead();
+            Reader reader = new Reader();
+            service.range(caller(), query, TERMS, reader);
+            assertThat(reader.told).containsExactlyInAnyOrder("0/", "1/", "2/");
+            assertThat(blocksRead() - before).as("of about 900 blocks").isLessThan(60);
+        }
+    }
+
+    private long blocksRead() {
+        return store.state().cache().hits() + store.state().cache().misses();
     }
 
     @Test

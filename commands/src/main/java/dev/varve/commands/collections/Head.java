@@ -130,6 +130,19 @@ public final class Head {
         return sizeBytes;
     }
 
+    /** Returns the length of the head, plus the suffixes and values of the rows outside it. */
+    public long storedBytes() {
+        List<Entry> listed = entries();
+        if (listed == null) {
+            return stored.length + sizeBytes;
+        }
+        long bytes = stored.length;
+        for (Entry entry : listed) {
+            bytes += entry.value == null ? entry.suffix.length + entry.length : 0;
+        }
+        return bytes;
+    }
+
     /** Returns what the type keeps in the head. Nobody may modify it. */
     public byte[] fields() {
         return fields;

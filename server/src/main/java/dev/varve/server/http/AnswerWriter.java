@@ -23,8 +23,10 @@ final class AnswerWriter {
     static final String TEXT = "text/plain; charset=utf-8";
 
     // Stored bytes are untrusted: a browser must not run them as a page of this server.
-    private static final byte[] BYTES_TYPE =
-            ascii("Content-Type: application/octet-stream\r\nX-Content-Type-Options: nosniff\r\n");
+    private static final String UNTRUSTED_LINES =
+            "X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n";
+    private static final byte[] UNTRUSTED = ascii(UNTRUSTED_LINES);
+    private static final byte[] BYTES_TYPE = ascii("Content-Type: application/octet-stream\r\n" + UNTRUSTED_LINES);
     // nginx would otherwise hold the lines back until it has a page of them.
     private static final byte[] UNBUFFERED = ascii("X-Accel-Buffering: no\r\n");
     private static final byte[] CHUNKED = ascii("Transfer-Encoding: chunked\r\n");
@@ -131,8 +133,12 @@ final class AnswerWriter {
     }
 
     private void valueHead(Request request, boolean close, KeyTags key, long revision, long lag, long valueBytes) {
-        head.begin(200);
+        ByteRange part = key.part();
+        head.begin(part == null ? 200 : 206);
         head.append(BYTES_TYPE);
+        if (part != null) {
+            head.append(ascii(part.contentRange()));
+        }
         head.tags(key);
         head.revision(revision);
         head.lag(lag);
@@ -165,6 +171,7 @@ final class AnswerWriter {
             long contentLength) {
         head.begin(200);
         head.type(mediaType);
+        head.append(UNTRUSTED);
         head.revision(revision);
         head.lag(lag);
         if (contentLength >= 0) {
@@ -180,6 +187,7 @@ final class AnswerWriter {
     ByteBuf watchStart(ByteBufAllocator allocator, Request request, boolean close, long revision) {
         head.begin(200);
         head.type(KeysJson.LINES);
+        head.append(UNTRUSTED);
         head.append(UNBUFFERED);
         head.revision(revision);
         if (!request.http10()) {
@@ -194,6 +202,16 @@ final class AnswerWriter {
         byte[] body = problem.toJson();
         head.begin(410);
         head.oldestRevision(oldest);
+        head.typeAndLength(Problem.MEDIA_TYPE, body.length);
+        head.end(request, close);
+        return withBody(allocator, request, body);
+    }
+
+    /** Encodes the error of a range that has no byte of the value, with the length of the value. */
+    ByteBuf unsatisfiable(ByteBufAllocator allocator, Request request, boolean close, Problem problem, ByteRange part) {
+        byte[] body = problem.toJson();
+        head.begin(416);
+        head.append(ascii(part.contentRange()));
         head.typeAndLength(Problem.MEDIA_TYPE, body.length);
         head.end(request, close);
         return withBody(allocator, request, body);

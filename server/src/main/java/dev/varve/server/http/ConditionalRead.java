@@ -2,12 +2,12 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Evaluates the conditions of a {@code GET} or {@code HEAD} in the order of RFC 9110, section 13.2.2. No resource has a
- * date of modification or supports ranges, so the RFC demands that {@code If-Modified-Since},
- * {@code If-Unmodified-Since} and {@code If-Range} are ignored. A handler calls this class only if it would answer 200:
- * an error has priority over every condition.
+ * date of modification, so the RFC demands that {@code If-Modified-Since} and {@code If-Unmodified-Since} are ignored.
+ * A handler calls this class only if it would answer 200: an error has priority over every condition.
  */
 final class ConditionalRead {
 
@@ -25,6 +25,17 @@ final class ConditionalRead {
                 handler.handle(connection, request, body);
             }
         };
+    }
+
+    /** Returns the part of a value that {@code Range} and {@code If-Range} select; null for the whole value. */
+    static @Nullable ByteRange part(HttpConnection connection, Request request, long revision, int valueLength) {
+        RequestHead head = request.head();
+        String range = head == null ? null : head.range();
+        return head != null
+                        && range != null
+                        && head.conditions().holdsRange(connection.answers().token(revision))
+                ? ByteRange.of(range, valueLength)
+                : null;
     }
 
     /** Answers 304 or 412 for a resource without an ETag if a condition demands it. Returns whether it did. */

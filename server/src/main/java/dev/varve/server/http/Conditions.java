@@ -20,11 +20,17 @@ import org.jspecify.annotations.Nullable;
  * @param match {@code If-Match}, or null
  * @param noneMatch {@code If-None-Match}, or null
  * @param unmodifiedSince true if there is an {@code If-Unmodified-Since}
+ * @param range {@code If-Range}, or null
  * @param others true if there is any other such header
  */
-record Conditions(@Nullable String match, @Nullable String noneMatch, boolean unmodifiedSince, boolean others) {
+record Conditions(
+        @Nullable String match,
+        @Nullable String noneMatch,
+        boolean unmodifiedSince,
+        @Nullable String range,
+        boolean others) {
 
-    private static final Conditions NONE = new Conditions(null, null, false, false);
+    private static final Conditions NONE = new Conditions(null, null, false, null, false);
     private static final String ANY = "*";
 
     /** An entry of a list of ETags: the mark of a weak tag, and the text in quotation marks. */
@@ -69,13 +75,16 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
 
     private Conditions with(String name, String value) {
         if (name.equalsIgnoreCase("If-Match")) {
-            return new Conditions(joined(match, value), noneMatch, unmodifiedSince, others);
+            return new Conditions(joined(match, value), noneMatch, unmodifiedSince, range, others);
         }
         if (name.equalsIgnoreCase("If-None-Match")) {
-            return new Conditions(match, joined(noneMatch, value), unmodifiedSince, others);
+            return new Conditions(match, joined(noneMatch, value), unmodifiedSince, range, others);
+        }
+        if (name.equalsIgnoreCase("If-Range")) {
+            return new Conditions(match, noneMatch, unmodifiedSince, joined(range, value), others);
         }
         boolean unmodified = name.equalsIgnoreCase("If-Unmodified-Since");
-        return new Conditions(match, noneMatch, unmodifiedSince || unmodified, others || !unmodified);
+        return new Conditions(match, noneMatch, unmodifiedSince || unmodified, range, others || !unmodified);
     }
 
     private static String joined(@Nullable String earlier, String value) {
@@ -99,6 +108,11 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
     /** Like {@link #holdsMatch} for {@code If-None-Match}, with the weak comparison. */
     boolean holdsNoneMatch(@Nullable String tag) {
         return noneMatch == null || !lists(noneMatch, tag, true);
+    }
+
+    /** Like {@link #holdsMatch} for {@code If-Range}. A date never holds, because nothing has a modification date. */
+    boolean holdsRange(String tag) {
+        return range == null || range.equals("\"" + tag + "\"");
     }
 
     private static boolean lists(String header, @Nullable String tag, boolean weak) {
@@ -180,7 +194,7 @@ record Conditions(@Nullable String match, @Nullable String noneMatch, boolean un
     }
 
     private boolean isSingle() {
-        return (match == null || noneMatch == null) && !unmodifiedSince && !others;
+        return (match == null || noneMatch == null) && !unmodifiedSince && range == null && !others;
     }
 
     /** The revision that an ETag stands for. A proxy may have weakened the tag with {@code W/}. */

@@ -1,10 +1,12 @@
 package dev.varve.server.http;
 
+import static dev.varve.protocol.QueryParameters.AFTER;
 import static dev.varve.protocol.QueryParameters.BY;
 import static dev.varve.protocol.QueryParameters.CONSISTENCY;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.KEY;
 import static dev.varve.protocol.QueryParameters.KEY64;
+import static dev.varve.protocol.QueryParameters.LIMIT;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TTL;
 
@@ -35,7 +37,12 @@ final class KeyEndpoints {
                     .only(KEY, KEY64, DURABILITY, TIMEOUT)
                     .conditional(),
             Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.NONE, KeyEndpoints::increment)
-                    .only(KEY, KEY64, BY, DURABILITY, TIMEOUT));
+                    .only(KEY, KEY64, BY, DURABILITY, TIMEOUT),
+            Endpoint.read(Routes.ITEMS, Permission.READ, OperationKind.RANGE, KeyEndpoints::items)
+                    .only(KEY, KEY64, AFTER, LIMIT, CONSISTENCY, TIMEOUT)
+                    .conditional());
+
+    private static final int ITEMS_DEFAULT = 100;
 
     private static final Problem UNMET = new Problem(
             ErrorCode.PRECONDITION_FAILED,
@@ -55,6 +62,14 @@ final class KeyEndpoints {
         byte[] key = parameters.keyOrKey64();
         ReadTerms terms = parameters.reads(parameters.head().conditions().known());
         return (connection, request, body) -> connection.keys().get(request, key, terms, KeyHandler.ReadAnswer.TAGGED);
+    }
+
+    private static Endpoint.Handler items(Parameters parameters) {
+        byte[] key = parameters.keyOrKey64();
+        byte[] position = ItemsSource.position(parameters.query().optionalText(AFTER));
+        long limit = parameters.query().optional(LIMIT) == null ? ITEMS_DEFAULT : parameters.count(LIMIT);
+        ReadTerms terms = parameters.reads();
+        return (connection, request, body) -> connection.keys().items(request, key, position, limit, terms);
     }
 
     private static Endpoint.Handler put(Parameters parameters) {

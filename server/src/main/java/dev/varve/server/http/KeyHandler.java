@@ -1,8 +1,10 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
+import dev.varve.service.ItemsReader;
 import dev.varve.service.RangeEntries;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.RangeReader;
@@ -21,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Handles the reads of one connection, one after the other, and answers with the results from the service. Used only on
  * the connection's event loop.
  */
-final class KeyHandler implements ValueReader, RangeReader {
+final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     /**
      * The maximum size of a value that is sent in one piece. A larger one is counted against the memory for requests,
@@ -96,6 +98,13 @@ final class KeyHandler implements ValueReader, RangeReader {
         connection.server().keys().range(next.caller(), range, terms, this);
     }
 
+    /** Answers with a page of the members of a collection. */
+    void items(Request next, byte[] key, byte[] position, long limit, ReadTerms terms) {
+        request = next;
+        form = ReadAnswer.TAGGED;
+        connection.server().keys().items(next.caller(), key, position, limit, terms, this);
+    }
+
     // ---- Called by the service ----
 
     @Override
@@ -166,7 +175,12 @@ final class KeyHandler implements ValueReader, RangeReader {
         Request answered = present();
         tag(keyRevision, expiresInMillis);
         boolean json = wantsJson(answered);
-        if (value.length > WHOLE_VALUE_BYTES_MAX || json) {
+        ByteRange part = form == ReadAnswer.TAGGED
+                ? ConditionalRead.part(connection, answered, keyRevision, value.length)
+                : null;
+        if (part != null) {
+            part(answered, value, part, revision, lag);
+        } else if (value.length > WHOLE_VALUE_BYTES_MAX || json) {
             BodySource source = json ? ValueSource.json(value, revision) : ValueSource.raw(value, revision);
             startStream(new AnswerStream(
                     connection, answered, source, AnswerWriter.JSON, lag, json ? -1 : value.length, false));
@@ -174,6 +188,37 @@ final class KeyHandler implements ValueReader, RangeReader {
             boolean close = connection.closesAfterThis();
             connection.send(
                     answered, connection.answers().value(allocator(), answered, close, tags, revision, lag, value));
+        }
+    }
+
+    private void part(Request answered, byte[] value, ByteRange part, long revision, long lag) {
+        if (part.length() > 0) {
+            tags.setPart(part);
+            BodySource source = ValueSource.raw(value, part.from(), part.length(), revision);
+            startStream(new AnswerStream(connection, answered, source, AnswerWriter.JSON, lag, part.length(), false));
+            return;
+        }
+        Problem problem = new Problem(
+                ErrorCode.RANGE_NOT_SATISFIABLE,
+                "The value has " + value.length + " bytes, and the header Range selects none of them.",
+                "Ask for bytes from 0 to " + (value.length - 1) + ", or send no Range.");
+        boolean close = connection.closesAfterThis();
+        connection.write(connection.answers().unsatisfiable(allocator(), answered, close, problem, part));
+        connection.count(answered, problem.code(), connection.loop().now());
+        connection.completed();
+    }
+
+    @Override
+    public void items(Page page, long revision, long lag) {
+        Request answered = present();
+        if (ConditionalRead.answered(connection, answered)) {
+            return;
+        }
+        if (answered.headOnly()) {
+            headOf(AnswerWriter.JSON, answered, revision, lag);
+        } else {
+            BodySource source = new ItemsSource(page, revision);
+            startStream(new AnswerStream(connection, answered, source, AnswerWriter.JSON, lag, -1, false));
         }
     }
 

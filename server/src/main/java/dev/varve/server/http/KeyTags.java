@@ -1,5 +1,7 @@
 package dev.varve.server.http;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * What the headers of an answer say about its key. Each connection has one object for all of its answers, so that a
  * read allocates none. Used only on the connection's event loop.
@@ -8,6 +10,7 @@ final class KeyTags {
 
     private long revision;
     private long expiresInMillis;
+    private @Nullable ByteRange part;
 
     KeyTags() {
         clear();
@@ -25,6 +28,18 @@ final class KeyTags {
     void set(long keyRevision, long millis) {
         revision = keyRevision;
         expiresInMillis = millis;
+        part = null;
+    }
+
+    /** The answer has only this part of the value. */
+    void setPart(ByteRange range) {
+        part = range;
+    }
+
+    /** The part for {@code Content-Range}; null if the answer has the whole value. */
+    @Nullable
+    ByteRange part() {
+        return part;
     }
 
     /** The revision for {@code ETag}; 0 for none. */

@@ -5,6 +5,8 @@ import static dev.varve.protocol.QueryParameters.AFTER64;
 import static dev.varve.protocol.QueryParameters.ALL;
 import static dev.varve.protocol.QueryParameters.CONSISTENCY;
 import static dev.varve.protocol.QueryParameters.COUNT_ONLY;
+import static dev.varve.protocol.QueryParameters.DELIMITER;
+import static dev.varve.protocol.QueryParameters.DELIMITER64;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.END;
 import static dev.varve.protocol.QueryParameters.END64;
@@ -13,7 +15,9 @@ import static dev.varve.protocol.QueryParameters.KEYS_ONLY;
 import static dev.varve.protocol.QueryParameters.LIMIT;
 import static dev.varve.protocol.QueryParameters.PREFIX;
 import static dev.varve.protocol.QueryParameters.PREFIX64;
+import static dev.varve.protocol.QueryParameters.READABLE_ONLY;
 import static dev.varve.protocol.QueryParameters.REVERSE;
+import static dev.varve.protocol.QueryParameters.SIZES;
 import static dev.varve.protocol.QueryParameters.START;
 import static dev.varve.protocol.QueryParameters.START64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
@@ -25,7 +29,9 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
+import dev.varve.server.http.RangeForm.Page.Content;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.service.Folders;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
@@ -53,6 +59,10 @@ final class KeysEndpoints {
                             COUNT_ONLY,
                             TYPES,
                             ITEMS,
+                            SIZES,
+                            DELIMITER,
+                            DELIMITER64,
+                            READABLE_ONLY,
                             CONSISTENCY,
                             TIMEOUT),
             Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.NONE, KeysEndpoints::delete)
@@ -64,35 +74,46 @@ final class KeysEndpoints {
     private KeysEndpoints() {}
 
     private static Endpoint.Handler list(Parameters parameters) {
-        RangeQuery bounds = parameters.range();
+        RangeQuery page = selection(parameters);
         boolean countOnly = parameters.flag(COUNT_ONLY);
-        boolean keysOnly = parameters.flag(KEYS_ONLY) || countOnly;
-        RangeQuery directed = parameters.flag(REVERSE) ? bounds.descending() : bounds;
-        RangeQuery page =
-                directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));
+        boolean sizes = parameters.flag(SIZES);
+        boolean keysOnly = parameters.flag(KEYS_ONLY) || countOnly || sizes;
         boolean items = parameters.flag(ITEMS);
         if (items && keysOnly) {
             throw new ProblemException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "The parameter items cannot be combined with keys_only or count_only.",
+                    "The parameter items cannot be combined with keys_only, count_only or sizes.",
                     "Use types=true to list or count collections without their items.");
         }
-        boolean types = parameters.flag(TYPES);
+        boolean types = parameters.flag(TYPES) || sizes;
         RangeQuery shown = items ? page.withItems() : types ? page.withTypes() : page;
         RangeQuery query = keysOnly ? shown.keysOnly() : shown;
         ReadTerms terms = parameters.reads();
+        Content content = sizes ? Content.SIZE : keysOnly ? Content.NOTHING : Content.VALUE;
         KeyHandler.RangeAnswer form =
-                countOnly ? COUNT : page(!keysOnly, parameters.head().accept());
+                countOnly ? COUNT : page(content, parameters.head().accept());
         KeyHandler.RangeAnswer answer =
                 items ? new KeyHandler.RangeAnswer(form.mediaType(), form.body(), KeyHandler.ITEMS_BYTES) : form;
         return (connection, request, body) -> connection.keys().range(request, query, terms, answer);
     }
 
-    private static KeyHandler.RangeAnswer page(boolean withValues, @Nullable String accept) {
+    /** Parses which keys and folders a list has, and their order. */
+    private static RangeQuery selection(Parameters parameters) {
+        RangeQuery range = parameters.rangeToList();
+        byte[] delimiter = parameters.query().optional(DELIMITER, DELIMITER64);
+        if (delimiter != null) {
+            byte[] prefix = parameters.query().optional(PREFIX, PREFIX64);
+            range = range.inFolders(new Folders(prefix == null ? new byte[0] : prefix, delimiter));
+        }
+        RangeQuery directed = parameters.flag(REVERSE) ? range.descending() : range;
+        return directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));
+    }
+
+    private static KeyHandler.RangeAnswer page(Content content, @Nullable String accept) {
         boolean lines = AcceptHeader.names(accept, KeysJson.LINES);
         return new KeyHandler.RangeAnswer(
                 lines ? KeysJson.LINES : AnswerWriter.JSON,
-                entries -> new RangeSource(entries, new RangeForm.Page(withValues, lines)));
+                entries -> new RangeSource(entries, new RangeForm.Page(content, lines)));
     }
 
     private static Endpoint.Handler delete(Parameters parameters) {

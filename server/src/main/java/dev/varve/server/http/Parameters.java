@@ -120,6 +120,13 @@ final class Parameters {
         return range(query::optional);
     }
 
+    /** Like {@link #range()}, but with {@code readable_only=true} the caller needs no right for the whole range. */
+    RangeQuery rangeToList() {
+        RangeQuery parsed = flag(QueryParameters.READABLE_ONLY) ? range().readableOnly() : range();
+        range = parsed;
+        return parsed;
+    }
+
     /**
      * Like {@link #range()}, but for keys to delete. Bounds may only be missing, or empty because a variable of a
      * script is not set, if the request has {@code all=true}.

@@ -178,8 +178,8 @@ final class Problems {
                 new Problem(
                         ErrorCode.WRONG_TYPE,
                         sentence(failure),
-                        "Read a collection with GET /v1/keys?items=true or a Redis client, or replace the key; nothing"
-                                + " was changed.");
+                        "Read a string with GET /v1/key, and a collection with GET /v1/items or a Redis client, or"
+                                + " replace the key; nothing was changed.");
             case REQUEST_REUSED ->
                 new Problem(
                         ErrorCode.IDEMPOTENCY_KEY_REUSED,

@@ -54,14 +54,21 @@ interface RangeForm {
     /** The answer of {@code GET /v1/keys}: a page of entries, which says where the next page begins. */
     final class Page implements RangeForm {
 
+        /** What follows the key of an entry. */
+        enum Content {
+            NOTHING,
+            VALUE,
+            SIZE
+        }
+
         private final KeysJson json;
-        private final boolean withValues;
+        private final Content content;
         private byte @Nullable [] lastKey;
 
         /** @param lines true for a line for each entry */
-        Page(boolean withValues, boolean lines) {
+        Page(Content content, boolean lines) {
             this.json = new KeysJson(lines);
-            this.withValues = withValues;
+            this.content = content;
         }
 
         @Override
@@ -73,11 +80,26 @@ interface RangeForm {
         public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
             byte[] key = entries.key();
             lastKey = key;
+            if (step == RangeEntries.Step.FOLDER) {
+                json.folder(key);
+                return;
+            }
             long expiresInMillis = entries.expiresInMillis();
+            if (content == Content.SIZE) {
+                boolean isString = step == RangeEntries.Step.STRING;
+                json.sized(
+                        key,
+                        isString ? null : entries.type().text(),
+                        isString ? 0 : entries.size(),
+                        entries.bytes(),
+                        entries.keyRevision().toString(),
+                        expiresInMillis);
+                return;
+            }
             switch (step) {
                 case PART -> json.part(key, entries.type().text(), entries.part(), entries.items(), expiresInMillis);
                 case COLLECTION -> json.collection(key, entries.type().text(), entries.size(), expiresInMillis);
-                default -> json.entry(key, withValues ? entries.value() : null, expiresInMillis, out);
+                default -> json.entry(key, content == Content.VALUE ? entries.value() : null, expiresInMillis, out);
             }
         }
 

@@ -66,7 +66,7 @@ final class RangeSource implements BodySource {
     private void add(ByteBuffer out) {
         RangeEntries.Step step = isAtEnd ? RangeEntries.Step.END : entries.step();
         switch (step) {
-            case STRING, COLLECTION, PART -> form.entry(entries, step, out);
+            case STRING, COLLECTION, PART, FOLDER -> form.entry(entries, step, out);
             case NOTHING -> idleSteps++;
             case END -> {
                 isAtEnd = true;

@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param accept the {@code Accept} header, or null
  * @param idempotencyKey the {@code Idempotency-Key} header as received, or null
  * @param conditions the headers that make the request conditional
+ * @param range the {@code Range} header as received, or null. Several are joined by a line end
  * @param authorization the {@code Authorization} header as received, or null. Several are joined by a line end
  * @param minRevision the {@code Varve-Min-Revision} header as received, or null
  * @param fromOtherSite true if a browser sent the request for a page of another site
@@ -49,6 +50,7 @@ record RequestHead(
         @Nullable String accept,
         @Nullable String idempotencyKey,
         Conditions conditions,
+        @Nullable String range,
         @Nullable String authorization,
         @Nullable String minRevision,
         boolean fromOtherSite,
@@ -89,6 +91,7 @@ record RequestHead(
                 accept(headers),
                 only(headers, Headers.IDEMPOTENCY_KEY),
                 Conditions.of(headers),
+                only(headers, HttpHeaderNames.RANGE),
                 authorization(headers),
                 only(headers, Headers.MIN_REVISION),
                 isFromOtherSite(headers),
@@ -276,7 +279,7 @@ record RequestHead(
      * Returns a header that may appear only once, or null. Several are joined by a control character, which the parser
      * of the header then refuses.
      */
-    private static @Nullable String only(HttpHeaders headers, String name) {
+    private static @Nullable String only(HttpHeaders headers, CharSequence name) {
         return headers.contains(name) ? String.join("\n", headers.getAll(name)) : null;
     }
 

@@ -9,13 +9,17 @@ final class ValueSource implements BodySource {
     private final ByteBuffer value;
     private final long revision;
 
-    private ValueSource(byte[] value, long revision) {
-        this.value = ByteBuffer.wrap(value);
+    private ValueSource(ByteBuffer value, long revision) {
+        this.value = value;
         this.revision = revision;
     }
 
     static BodySource raw(byte[] value, long revision) {
-        return new ValueSource(value, revision);
+        return raw(value, 0, value.length, revision);
+    }
+
+    static BodySource raw(byte[] value, int from, int length, long revision) {
+        return new ValueSource(ByteBuffer.wrap(value, from, length), revision);
     }
 
     static BodySource json(byte[] value, long revision) {

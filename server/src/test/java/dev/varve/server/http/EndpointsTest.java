@@ -75,6 +75,8 @@ class EndpointsTest {
                         entry("HEAD /v1/key", Permission.READ),
                         entry("PUT /v1/key", Permission.WRITE),
                         entry("DELETE /v1/key", Permission.WRITE),
+                        entry("GET /v1/items", Permission.READ),
+                        entry("HEAD /v1/items", Permission.READ),
                         entry("GET /v1/keys", Permission.READ),
                         entry("HEAD /v1/keys", Permission.READ),
                         entry("DELETE /v1/keys", Permission.WRITE),

@@ -47,12 +47,13 @@ class RouteHeadersTest {
             "/range", "?start=a&end=z",
             "/v1/key", "?key=k",
             "/v1/keys", "?prefix=k",
+            "/v1/items", "?key=list",
             "/v1/increment", "?key=k",
             "/v1/backup/log", "?from=0",
             "/v1/cluster/members", "?id=n2");
 
     private static final Map<String, String> BODIES = Map.of(
-            "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"k\",\"value\":\"1\"}}]}",
+            "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"list\",\"type\":\"list\",\"items\":[\"1\"]}}]}",
             "POST /batchput", "{\"k\":\"1\"}",
             "PUT /v1/users/{id}", "{\"rights\":[]}");
 
@@ -88,6 +89,7 @@ class RouteHeadersTest {
 
     @BeforeEach
     void createKeyAndUser() throws Exception {
+        assertThat(send("POST /v1/batch").status()).isEqualTo(200);
         assertThat(send("PUT /v1/key").status()).isEqualTo(204);
         assertThat(send("PUT /v1/users/{id}").status()).isEqualTo(200);
     }

@@ -35,6 +35,8 @@ class RouteRightsTest {
             entry("HEAD /range", "?start=a&end=z"),
             entry("GET /v1/key", "?key=k"),
             entry("HEAD /v1/key", "?key=k"),
+            entry("GET /v1/items", "?key=k"),
+            entry("HEAD /v1/items", "?key=k"),
             entry("PUT /v1/key", "?key=k"),
             entry("DELETE /v1/key", "?key=k"),
             entry("DELETE /v1/keys", "?prefix=k"),

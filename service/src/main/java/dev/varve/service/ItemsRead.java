@@ -1,0 +1,71 @@
+package dev.varve.service;
+
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.redis.ItemReader;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
+import java.util.List;
+
+/** A read of one page of a collection. It holds no snapshot while it waits for memory. */
+final class ItemsRead {
+
+    /** The memory of a page. Short items take several times their size as objects. */
+    private static final long PAGE_BYTES = 2 << 20;
+
+    private final Reading reading;
+    private final byte[] key;
+    private final byte[] position;
+    private final long limit;
+    private final ItemsReader reader;
+
+    ItemsRead(Reading reading, byte[] key, byte[] position, long limit, ItemsReader reader) {
+        this.reading = reading;
+        this.key = key;
+        this.position = position;
+        this.limit = limit;
+        this.reader = reader;
+    }
+
+    void begin() {
+        reading.whenTimeIsLogged(() -> readWith(PAGE_BYTES));
+    }
+
+    private void readWith(long memoryBytes) {
+        reader.withMemory(memoryBytes, () -> reading.pool.run(reader, () -> read(memoryBytes)));
+    }
+
+    /** Reads on a thread that may wait for the disk; returns the next step. */
+    private Runnable read(long memoryBytes) {
+        try (Snapshot snapshot = reading.snapshot()) {
+            reading.caller.current().require(Permission.READ, key);
+            StoredKeys keys = StoredKeys.of(snapshot);
+            Stored stored = keys.key(key, -1, false);
+            if (stored == null) {
+                return reader::absent;
+            }
+            Head head = Head.of(stored);
+            if (head == null) {
+                throw new ServiceException(
+                        ServiceException.Kind.WRONG_TYPE, "the key holds a string, not a collection");
+            }
+            ItemReader members = ItemReader.members(key, KeyRows.reading(keys, key, head), position, limit);
+            long needed = PAGE_BYTES + 2L * members.longItemAhead(); // The row, and the strings that are cut from it.
+            if (needed > memoryBytes) {
+                return () -> readWith(needed);
+            }
+            List<List<byte[]>> items = members.next();
+            ItemsReader.Page page = new ItemsReader.Page(
+                    key,
+                    head.type(),
+                    head.size(),
+                    new RevisionToken(reading.store.incarnation(), stored.revision()),
+                    ValueRead.expiresInMillis(reading.served, stored.deadlineMicros()),
+                    items,
+                    members.hasNext() ? members.position() : null);
+            long revision = snapshot.revision();
+            return () -> reader.items(page, revision, reading.lag);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package dev.varve.service.insight;
+
+import dev.varve.protocol.SpaceUsage;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.service.Folders;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Computes the space that the children of a prefix take on this node. It works on the read pool, and gives its thread
+ * to other reads after some milliseconds. It checks no rights, and does not ask the leader. Thread-safe.
+ */
+public final class SpaceCounter {
+
+    /** The most children in an answer. */
+    public static final int CHILDREN_MAX = 1000;
+
+    /** Each count has about 1 MiB of buffers and names. */
+    private static final int COUNTS_MAX = 16;
+
+    private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private final ServedStore served;
+    private final ReadPool pool;
+    private final SpaceTally.Effort effort;
+    private final Semaphore places = new Semaphore(COUNTS_MAX);
+
+    public SpaceCounter(ServedStore served, ReadPool pool) {
+        this(served, pool, SpaceTally.Effort.USUAL);
+    }
+
+    SpaceCounter(ServedStore served, ReadPool pool, SpaceTally.Effort effort) {
+        this.served = served;
+        this.pool = pool;
+        this.effort = effort;
+    }
+
+    /**
+     * Starts a count. The result completes on the read pool, or fails with a {@link ServiceException}. Cancelling it
+     * stops the count.
+     *
+     * @param separator at least one byte
+     * @param childrenMax the most children to list, up to {@link #CHILDREN_MAX}
+     * @param deadlineNanos when to stop with an incomplete result, on the ticker of the store
+     */
+    public CompletableFuture<SpaceUsage> count(byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos) {
+        SpaceTally tally =
+                new SpaceTally(new Folders(prefix, separator), Math.clamp(childrenMax, 1, CHILDREN_MAX), effort);
+        if (!places.tryAcquire()) {
+            return CompletableFuture.failedFuture(new ServiceException(
+                    ServiceException.Kind.OVERLOADED, COUNTS_MAX + " requests for the usage of space are running"));
+        }
+        Turns turns = new Turns(prefix, tally, deadlineNanos);
+        if (!pool.begin(turns)) {
+            turns.fail(new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk"));
+        }
+        return turns.result;
+    }
+
+    /** One count on the read pool. */
+    private final class Turns implements Runnable {
+
+        final CompletableFuture<SpaceUsage> result = new CompletableFuture<>();
+        private final byte[] prefix;
+        private final SpaceTally tally;
+        private final long deadlineNanos;
+        private @Nullable SpaceCount count;
+
+        Turns(byte[] prefix, SpaceTally tally, long deadlineNanos) {
+            this.prefix = prefix;
+            this.tally = tally;
+            this.deadlineNanos = deadlineNanos;
+        }
+
+        @Override
+        public void run() {
+            SpaceUsage usage;
+            try {
+                usage = turn();
+            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+                fail(ServiceException.ofRead(e));
+                return;
+            }
+            if (usage != null) {
+                release();
+                result.complete(usage);
+            } else if (!pool.goOn(this)) {
+                fail(new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping"));
+            }
+        }
+
+        /** Returns null if the count needs another turn. */
+        private @Nullable SpaceUsage turn() {
+            if (count == null) {
+                count = new SpaceCount(served, prefix, tally);
+            }
+            long begin = served.nanos();
+            while (count.step()) {
+                long now = served.nanos();
+                if (now - deadlineNanos >= 0 || result.isDone()) {
+                    return tally.result(false);
+                }
+                if (now - begin > TURN_NANOS) {
+                    return null;
+                }
+            }
+            return tally.result(true);
+        }
+
+        void fail(ServiceException failure) {
+            release();
+            result.completeExceptionally(failure);
+        }
+
+        private void release() {
+            if (count != null) {
+                count.close();
+            }
+            places.release();
+        }
+    }
+}
