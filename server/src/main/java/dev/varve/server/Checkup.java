@@ -55,7 +55,7 @@ public final class Checkup {
         String node = Objects.requireNonNullElse(options.nodeId(), "this server");
         Path directory = options.data().toAbsolutePath().normalize();
         List<Finding> found = new ArrayList<>(startup(options, node, environment));
-        found.addAll(StoreChecks.damageAtRest(node, options.cluster() != null, directory.toString(), data.damage()));
+        found.addAll(StoreChecks.damageAtRest(node, directory.toString(), data.damage()));
         Exposure exposure = new Exposure(options);
         // Only a running server knows its users, but a new store has none.
         found.addAll(exposure.check(node, !data.exists() && !options.closedWithoutUsers()));

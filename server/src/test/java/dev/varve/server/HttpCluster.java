@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 
 import dev.varve.server.RawClient.Answer;
+import dev.varve.storage.io.Environment;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -16,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +32,7 @@ final class HttpCluster implements AutoCloseable {
     private final Map<String, ClusterSettings.Address> raft = new LinkedHashMap<>();
     private final Map<String, InetSocketAddress> http = new LinkedHashMap<>();
     private final Map<String, VarveServer> running = new LinkedHashMap<>();
+    private Function<String, Environment> environments = node -> Environment.system();
 
     /** @param options adds to the options of each server */
     HttpCluster(Path directory, UnaryOperator<ServerOptions.Builder> options) throws IOException {
@@ -48,6 +51,11 @@ final class HttpCluster implements AutoCloseable {
         }
     }
 
+    /** Gives each node that starts from now on its own files and clocks. */
+    void setEnvironments(Function<String, Environment> byNode) {
+        environments = byNode;
+    }
+
     InetSocketAddress http(String node) {
         return Objects.requireNonNull(http.get(node));
     }
@@ -62,21 +70,23 @@ final class HttpCluster implements AutoCloseable {
     }
 
     void start(String node) {
-        VarveServer server = VarveServer.start(options.apply(ServerOptions.builder(directory.resolve(node))
-                        .nodeId(node)
-                        .http("127.0.0.1", http(node).getPort())
-                        .cluster(new ClusterSettings(
-                                "127.0.0.1",
-                                Objects.requireNonNull(raft.get(node)).port(),
-                                raft,
-                                true,
-                                null,
-                                ClusterSettings.Credentials.NONE,
-                                logRetentionBytes,
-                                32 << 20,
-                                false,
-                                false)))
-                .build());
+        VarveServer server = VarveServer.start(
+                options.apply(ServerOptions.builder(directory.resolve(node))
+                                .nodeId(node)
+                                .http("127.0.0.1", http(node).getPort())
+                                .cluster(new ClusterSettings(
+                                        "127.0.0.1",
+                                        Objects.requireNonNull(raft.get(node)).port(),
+                                        raft,
+                                        true,
+                                        null,
+                                        ClusterSettings.Credentials.NONE,
+                                        logRetentionBytes,
+                                        32 << 20,
+                                        false,
+                                        false)))
+                        .build(),
+                environments.apply(node));
         synchronized (running) {
             running.put(node, server);
         }

@@ -93,8 +93,8 @@ final class RunningServer {
                     ERROR,
                     null,
                     String.valueOf(e.getMessage()),
-                    "Start the server with 'varve server', or name it with --url. 'varve doctor --config FILE' or"
-                            + " 'varve doctor --data DIR' checks a server that does not start."));
+                    "If the server does not start, check its machine with 'varve doctor --config FILE' or 'varve doctor"
+                            + " --data DIR'."));
         }
         return null;
     }

@@ -23,9 +23,12 @@ import java.util.Map;
  */
 final class StoppedStore {
 
+    /** The subdirectory in which {@code varve restore} builds a store. */
+    private static final String RESTORING = "restoring";
+
     private StoppedStore() {}
 
-    /** @throws dev.varve.storage.format.UnsupportedVersionException if a newer version has written the store */
+    /** @throws IOException also if a newer version has written the store, or its restore is not finished */
     static StoredData read(FileSystem files, Path directory) throws IOException {
         if (!files.isDirectory(directory)) {
             return StoredData.NONE;
@@ -45,6 +48,9 @@ final class StoppedStore {
     private static StoredData look(FileSystem files, Path directory) throws IOException {
         List<FileName> names = FileName.parseAll(files.list(directory));
         FileName manifest = Manifest.find(names).orElse(null);
+        if (manifest == null && files.exists(directory.resolve(RESTORING))) {
+            throw new IOException("its restore is not finished. Repeat 'varve restore', which continues it");
+        }
         if (manifest == null) {
             List<DamageReport.Place> orphans = names.stream()
                     .filter(name -> name.kind() != FileKind.VOTE) // A new store has it before its manifest.

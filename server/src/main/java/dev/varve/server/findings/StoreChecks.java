@@ -55,9 +55,8 @@ public final class StoreChecks {
                         : "Check the disk with 'dmesg', and restore a backup with 'varve restore'."));
     }
 
-    /** Checks the damage in the directory of a stopped node. */
-    public static List<Finding> damageAtRest(
-            String node, boolean inCluster, String directory, List<DamageReport.Place> places) {
+    /** Checks the damage in the directory of a stopped server, which may belong to a cluster or not. */
+    public static List<Finding> damageAtRest(String node, String directory, List<DamageReport.Place> places) {
         if (places.isEmpty()) {
             return List.of();
         }
@@ -66,8 +65,9 @@ public final class StoreChecks {
                 ERROR,
                 node,
                 describe(node, places),
-                "See all damage with 'varve verify " + directory + "'. Then "
-                        + (inCluster ? "start the node with --rebuild." : "restore a backup with 'varve restore'.")));
+                "See all damage with 'varve verify " + directory
+                        + "'. Start a node of a cluster with --rebuild, or with an"
+                        + " empty directory. For a single server, restore a backup with 'varve restore'."));
     }
 
     private static String describe(String node, List<DamageReport.Place> places) {
