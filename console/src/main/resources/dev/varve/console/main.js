@@ -82,5 +82,9 @@ addEventListener('hashchange', () => {
   if (same && view?.onchange) view.onchange();
   else open({ focus: true });
 });
+// The link to the current address changes no fragment, but should leave the login form.
+byId('nav').onclick = ({ target }) => {
+  if (target instanceof HTMLAnchorElement && target.hash === location.hash) open();
+};
 byId('skip').onclick = () => document.querySelector('h1')?.focus();
 open();

@@ -48,9 +48,9 @@ export function chart(title, format, signal, least) {
         cursor: { y: false, drag: { x: false }, sync: { key: 'time' }, points: { show: false } },
         scales: { y: { range: (_, low, high) => [0, Math.max(least, high * 1.1)] } },
         axes: [
-          { ...axis, size: 22, space: 60, grid: { show: false },
+          { ...axis, size: 22, space: 50, grid: { show: false },
             values: (_, ticks) => ticks.map((t) => dateTime(t * 1000).slice(11, 16)) },
-          { ...axis, size: 62, space: 28, grid: { stroke: color('--line'), width: 1 },
+          { ...axis, size: 62, space: 22, grid: { stroke: color('--line'), width: 1 },
             ...(format === size && { incrs: Array.from({ length: 50 }, (_, i) => 2 ** i) }),
             values: (_, ticks) => ticks.map(format) }],
         series: [{}, ...lines.map((line, s) => ({

@@ -38,7 +38,7 @@ export const facts = (pairs) =>
 /** Sets the unit of a formatted number apart, so that the digits of a column align. @param {string} text */
 export function amount(text) {
   const [number, unit] = text.split('\xa0');
-  return [number, unit && h('span', 'unit', `\xa0${unit}`)];
+  return [number, unit && h('span', /^\w/.test(unit) ? 'unit varies' : 'unit', `\xa0${unit}`)];
 }
 
 /**

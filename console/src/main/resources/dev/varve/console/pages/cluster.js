@@ -99,7 +99,7 @@ export function show(view) {
     render(view.tools, c.cluster && may('admin') && button('Add a node', add, 'primary'));
     render(picture, c.cluster && !c.leader && note('bad', 'The cluster has no leader.'),
       h('div', 'card', facts([['Cluster', c.cluster ?? 'none'],
-        !!c.cluster && ['Voters', `${voters.length}, of which ${Math.max(0, spare)} more may fail`],
+        !!c.cluster && ['Voters', `${voters.length}, of which ${spare > 0 ? spare : 'no more'} may fail`],
         !!c.cluster && ['Term', count(c.term)], ['Level', `${c.level}, needs version ${c.oldestVersion}`]]),
       findings(general)),
       h('ul', { class: c.leader ? 'nodes led' : 'nodes', 'aria-label': 'Nodes' },

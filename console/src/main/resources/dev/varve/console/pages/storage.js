@@ -64,7 +64,7 @@ export function show(view) {
     render(files, disks(history));
     /** @type {Findings} */
     const found = await view.get('v1/admin/findings', { nodes: 'all' });
-    const list = found.findings.filter((f) => tone(f) && /disk|space|damage|backup|archive/.test(f.id));
+    const list = found.findings.filter((f) => tone(f) && /^disk|damage|backup|archive/.test(f.id));
     render(warnings, list.length > 0 && h('div', 'card', findings(list)));
   }, () => ([...history.nodes.values()].some((samples) => samples.size) ? 10000 : 2000));
 }

@@ -37,8 +37,8 @@ export function backups(view) {
         periods.map((p) => h('div', { style: { left: place(p.from), right: `calc(100% - ${place(p.to)})` } })),
         status?.backups?.map((b) => h('span', { class: b.spoiled && 'spoiled', style: { left: place(b.time) } })),
         h('b', { style: { left: place(at) } })),
-      h('small', 'head', h('span', null, dateTime(start)), h('span', 'wide', 'Bars can be restored. Dots are backups.'),
-        h('span', null, 'now'))),
+      h('small', 'head', h('span', null, dateTime(start)), h('span', 'wide', 'Bars can be restored. Dots are backups.',
+        status?.backups?.some((b) => b.spoiled) && ' Red ones are damaged.'), h('span', null, 'now'))),
       h('div', 'grid', h('div', 'stack', field('Moment to restore', h('input', {
         type: 'datetime-local', step: 1, value: dateTime(at).replace(' ', 'T'),
         onchange: (/** @type {{target: HTMLInputElement}} */ { target }) => choose(Date.parse(target.value)),
@@ -54,7 +54,8 @@ export function backups(view) {
     const fresh = card('What can be restored', null, status.periods?.length ? [
       facts([['Newest backup', known(status.backup, relative)], ['Log archived', known(status.archive, relative)],
         ['Last verified', known(status.verified, relative)]]), line(status.periods),
-    ] : [empty('No backup was reported since the nodes started.'), command('varve backup create REPOSITORY')]);
+    ] : [empty('No backup was reported since the nodes started. Make one, or report those that exist.'),
+      command('varve backup create REPOSITORY'), command('varve backup report REPOSITORY')]);
     const value = fresh.querySelector('input')?.value ?? '';
     render(element, fresh);
     const input = element.querySelector('input');

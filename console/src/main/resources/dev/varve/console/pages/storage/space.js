@@ -43,11 +43,11 @@ export function space(view) {
       const folder = member(child, 'prefix');
       const key = folder ?? member(child, 'key') ?? prefix;
       return { ...child, key, name: key.length > prefix.length ? key.subarray(prefix.length) : key,
-        link: folder ? view.href({ prefix: key, separator }) : href('keys', { key }) };
+        link: folder ? view.href({ prefix: key, separator }) : href('keys', { key, separator }) };
     });
     const large = rows.filter((r) => r.bytes > usage.bytes / 500);
     const rest = large.reduce((sum, r) => sum - r.bytes, usage.bytes);
-    const boxes = tiles([...large.map((r) => r.bytes), ...(rest > 0 ? [rest] : [])], [0, 0, 1, 1], 1.5);
+    const boxes = tiles([...large.map((r) => r.bytes), rest].filter((n) => n > usage.bytes / 500), [0, 0, 1, 1], 1.5);
     return [
       !usage.complete && note('warn', 'Counting took too long. These numbers cover only the first keys.'),
       h('div', 'grid', h('div', { class: 'treemap', 'aria-hidden': true }, boxes.map((box, i) => {
@@ -72,11 +72,13 @@ export function space(view) {
     /** @param {import('../../lib/dom.js').Child} body */
     const draw = (body) => {
       const ends = [...prefix.keys()].filter((i) => i === prefix.length - 1 || prefix[i] === separator.charCodeAt(0));
+      element.classList.remove('stale');
       const focused = element.contains(document.activeElement);
-      render(element, card('Space by prefix', [
+      render(element, card('Space by prefix', [h('small', null, 'Separator'),
         h('div', 'tabs', ['/', ':'].map((s) => h('a', {
           href: view.href({ separator: s }), 'aria-current': s === separator, 'aria-label': `Separator ${s}` }, s))),
-        h('a', { class: 'button', href: href('keys', { prefix }) }, 'Show the keys'), button('Count again', refresh)],
+        h('a', { class: 'button', href: href('keys', { prefix, separator }) }, 'Show the keys'),
+        button('Count again', refresh)],
       h('nav', { class: 'row', 'aria-label': 'Prefix' }, h('a', { href: view.href({ prefix: null }) }, 'All keys'),
         ends.map((end, i) => ['›', h('a', { class: 'mono', href: view.href({ prefix: prefix.subarray(0, end + 1) }) },
           prefix.subarray(i && ends[i - 1] + 1, end + 1))])), body));
@@ -88,8 +90,11 @@ export function space(view) {
         h('a', { class: 'mono', href: view.href({ prefix: p }) }, toBytes(p))))]);
     }
     if (!element.firstChild) draw(empty('Counting…'));
+    else element.classList.add('stale');
     /** @returns {Promise<Usage>} */
-    const ask = async () => (await view.get('v1/admin/usage', { prefix, separator, timeout: '20s' })).nodes[0];
+    const ask = async () =>
+      (await view.get('v1/admin/usage', { prefix: prefix.length ? prefix : null, separator, timeout: '20s' }))
+        .nodes[0];
     let usage = await ask();
     // Keys of Redis clients usually have colons.
     const colons = usage.children.filter((c) => member(c, 'key')?.includes(58, prefix.length));
