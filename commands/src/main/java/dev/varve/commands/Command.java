@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  *     answer
  * @param sender the user who sends it
  * @param users the rows of users that it changes, or null. Later commands are checked against them
+ * @param observer learns what the command waits for, or null. It is not forwarded to another node
  */
 public record Command(
         List<Condition> conditions,
@@ -35,7 +36,8 @@ public record Command(
         int resultBytesMax,
         @Nullable RequestId request,
         Sender sender,
-        @Nullable SystemRows users) {
+        @Nullable SystemRows users,
+        @Nullable WaitObserver observer) {
 
     /** What an operation takes besides its keys and values. */
     private static final int OPERATION_BYTES = 64;
@@ -55,14 +57,27 @@ public record Command(
         operations = List.copyOf(operations);
     }
 
+    /** Creates a command without an observer. */
+    public Command(
+            List<Condition> conditions,
+            WriteBatch changes,
+            List<Operation> operations,
+            OnFailure onFailure,
+            int resultBytesMax,
+            @Nullable RequestId request,
+            Sender sender,
+            @Nullable SystemRows users) {
+        this(conditions, changes, operations, onFailure, resultBytesMax, request, sender, users, null);
+    }
+
     /** Returns this command under a name, so that it takes effect only once even if it is submitted again. */
     public Command named(RequestId id) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, id, sender, users);
+        return new Command(conditions, changes, operations, onFailure, resultBytesMax, id, sender, users, observer);
     }
 
     /** Returns this command as one of another sender. */
     public Command by(Sender other) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users);
+        return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, observer);
     }
 
     /** Changes users. */

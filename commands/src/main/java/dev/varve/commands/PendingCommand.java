@@ -91,6 +91,9 @@ final class PendingCommand implements WriteCallback {
     /** The number of commands ahead of this one, on its keys or because of their ranges. */
     int behind;
 
+    /** The wait that the command's observer was told of; null if there is none. */
+    private WaitObserver.@Nullable Wait observed;
+
     /** How many runs were started. */
     int runs;
 
@@ -184,6 +187,20 @@ final class PendingCommand implements WriteCallback {
     boolean takesRoom() {
         RequestId id = command.request();
         return id != null && id.origin() == RequestId.Origin.CLIENT;
+    }
+
+    /** Tells the observer what the command waits for from now on; null for nothing. */
+    void waitsFor(WaitObserver.@Nullable Wait wait) {
+        WaitObserver observer = wait == observed ? null : command.observer();
+        if (observer != null) {
+            if (observed != null) {
+                observer.ended(observed);
+            }
+            if (wait != null) {
+                observer.began(wait);
+            }
+            observed = wait;
+        }
     }
 
     // ---- Keys ----

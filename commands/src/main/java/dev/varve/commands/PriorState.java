@@ -460,7 +460,12 @@ final class PriorState implements ReadCosts {
 
     @Override
     public void afterDisk() {
-        diskNanos += state.nanos() - diskSinceNanos;
+        long now = state.nanos();
+        diskNanos += now - diskSinceNanos;
+        WaitObserver observer = command.command.observer();
+        if (observer != null) {
+            observer.readDisk(diskSinceNanos, now);
+        }
     }
 
     /** Returns for how long the run has waited for the disk. */

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.WaitObserver.Wait;
 import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -24,15 +25,15 @@ final class WaitingCommands {
     /** Queues a command on its keys, after earlier ones. Does nothing if it is queued already. */
     void enqueue(PendingCommand command) {
         if (!command.waiting) {
-
             overlay.enqueue(command);
+            command.waitsFor(command.behind > 0 ? Wait.KEY : null);
         }
     }
 
     /** Removes a command that has been decided, so that the next ones on its keys can be. */
     void dequeue(PendingCommand command) {
         if (command.waiting) {
-
+            command.waitsFor(null);
             overlay.dequeue(command, ready);
         }
     }
@@ -62,6 +63,7 @@ final class WaitingCommands {
             wake(command);
         } else {
             last.addWaiter(command);
+            command.waitsFor(Wait.KEY);
         }
     }
 
@@ -69,6 +71,7 @@ final class WaitingCommands {
     void awaitMemory(PendingCommand command) {
         enqueue(command);
         memory.await(command);
+        command.waitsFor(Wait.MEMORY);
     }
 
     /** Lets a command be decided that owns its keys, unless {@link #clear} has removed it in the meantime. */
@@ -91,7 +94,8 @@ final class WaitingCommands {
     /** Removes all commands, and all writes of the overlay. Returns the commands. */
     List<PendingCommand> clear() {
         ready.clear();
-
-        return overlay.clear();
+        List<PendingCommand> removed = overlay.clear();
+        removed.forEach(command -> command.waitsFor(null));
+        return removed;
     }
 }

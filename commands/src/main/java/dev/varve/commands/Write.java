@@ -22,6 +22,7 @@ public final class Write {
     private List<Condition> conditions = List.of();
     private Command.OnFailure onFailure = Command.OnFailure.ABORT;
     private int resultBytesMax = Integer.MAX_VALUE;
+    private @Nullable WaitObserver observer;
 
     /** Sets the value of a key. */
     public Write put(byte[] key, byte[] value) {
@@ -88,6 +89,17 @@ public final class Write {
         return onlyIf(new Condition.ValueIs(key, value));
     }
 
+    /** Reports the waits of the command, if this node decides it. */
+    public Write observedBy(WaitObserver waits) {
+        observer = waits;
+        return this;
+    }
+
+    /** Returns the keys that the write names, some perhaps twice. Those of deleted ranges are not known. */
+    public List<byte[]> keys() {
+        return command(Sender.SYSTEM).keys();
+    }
+
     /** A key that is changed more than once, perhaps as part of a range; null if there is none. */
     public byte @Nullable [] repeatedKey() {
         return RepeatedKey.of(changes.mutations(), operations);
@@ -100,7 +112,7 @@ public final class Write {
 
     /** Returns the command. It shares the plain changes with this builder. */
     public Command command(Sender sender) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, null, sender, null);
+        return new Command(conditions, changes, operations, onFailure, resultBytesMax, null, sender, null, observer);
     }
 
     private Write onlyIf(Condition condition) {

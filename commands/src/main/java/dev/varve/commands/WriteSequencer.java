@@ -534,6 +534,7 @@ public final class WriteSequencer {
         Run run = newRun(pending, true);
         sheltered = sheltered == null && pending.outrun ? run : sheltered;
         ThreadShare share = run.share();
+        pending.waitsFor(null);
         if (takesRun && takenRun == null && share == takerShare && (share == null || !share.isAwaited())) {
             takenRun = run;
         } else {

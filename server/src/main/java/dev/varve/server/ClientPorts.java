@@ -78,6 +78,7 @@ final class ClientPorts {
                 options.maxConnections(),
                 environment.ticker()::nanos,
                 environment.wallClock());
+        network.traffic().slow().setThreshold(options.insight().slowRequest());
         loops = new EventLoops(network, options.eventLoops());
         try {
             http = bind(
@@ -136,6 +137,7 @@ final class ClientPorts {
     void serve(ServedStore served, @Nullable String adminSecret, List<Gauge> more) {
         LogSyncMetrics syncs = new LogSyncMetrics();
         served.addListener(syncs);
+        loops.network().traffic().serve(served);
         Watches watches = new Watches(served, pool);
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
         BackupService backups = new BackupService(served, pool, audit, environment);

@@ -1,9 +1,7 @@
 package dev.varve.server;
 
 import dev.varve.protocol.HistorySeries;
-import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SpaceUsage;
-import dev.varve.protocol.TopLoad;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.insight.HistoryRecorder;
 import dev.varve.server.insight.Insight;
@@ -81,8 +79,8 @@ final class InsightParts {
                 environment.wallClock());
         Insight.Sources sources = new Insight.Sources(
                 history,
-                limit -> new SlowRequests(-1, 0, List.of()),
-                () -> new TopLoad(List.of()),
+                network.traffic().slow()::report,
+                network.traffic().busiest()::report,
                 (prefix, separator, limit, deadline) ->
                         CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);

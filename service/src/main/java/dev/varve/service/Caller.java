@@ -107,6 +107,16 @@ public final class Caller {
         };
     }
 
+    /** True if the caller may read or write a key. */
+    public boolean mayUse(byte[] key) {
+        return user.may(Right.Kind.READ, key) || user.may(Right.Kind.WRITE, key);
+    }
+
+    /** True if the caller may read all keys that begin with these bytes. */
+    public boolean mayReadUnder(byte[] prefix) {
+        return user.may(Right.Kind.READ, prefix); // A right covers all keys that begin with its prefix.
+    }
+
     /**
      * Checks that the caller has such a right, for whatever keys.
      *

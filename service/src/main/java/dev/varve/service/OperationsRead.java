@@ -66,7 +66,11 @@ final class OperationsRead {
     }
 
     private void inPool(ReadPool.Step step) {
-        reading.pool.within(ThreadShare.of(operations)).run(reader, step);
+        ThreadShare share = ThreadShare.of(operations);
+        if (share == null) { // Scripts run in the pool also if their keys are in memory.
+            reader.waitsFor(ReadRequest.Wait.DISK);
+        }
+        reading.pool.within(share).run(reader, step);
     }
 
     private boolean isOneKey() {

@@ -8,6 +8,17 @@ import java.util.concurrent.Executor;
  */
 public interface ReadRequest {
 
+    /** What a read can wait for, besides memory and the leader. */
+    enum Wait {
+        /** Keys or values that are not in memory. */
+        DISK,
+        /** A revision that this node has not applied yet. */
+        REVISION
+    }
+
+    /** Says why the read is about to be suspended, for the log of slow requests. */
+    default void waitsFor(Wait wait) {}
+
     /**
      * The read has to wait.
      *

@@ -46,6 +46,7 @@ final class Reading {
                     ServiceException.Kind.OTHER_INCARNATION,
                     "the least revision was counted by another incarnation of the store");
         } else if (least != null && least.revision() > store.revision()) {
+            request.waitsFor(ReadRequest.Wait.REVISION);
             await(
                     done -> served.awaitRevision(least.revision(), terms.deadlineNanos(), done),
                     () -> whenConsistent(then));

@@ -59,6 +59,7 @@ final class ValueRead {
         if (isKnown(version)) {
             tellUnchanged(version);
         } else if (lookup.state() == Lookup.State.COLD) {
+            reader.waitsFor(ReadRequest.Wait.DISK);
             reading.pool.run(reader, this::read);
         } else {
             tell(lookup, revision);

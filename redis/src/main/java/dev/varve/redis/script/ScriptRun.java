@@ -36,7 +36,7 @@ final class ScriptRun {
     private static final Set<String> NOT_ALLOWED = Set.of(("acl auth client cluster command config debug discard eval"
                     + " eval_ro evalsha evalsha_ro exec fcall fcall_ro function hello lastsave module monitor multi"
                     + " psubscribe pubsub punsubscribe quit readonly readwrite reset role script sentinel shutdown"
-                    + " ssubscribe subscribe sunsubscribe unsubscribe unwatch watch")
+                    + " slowlog ssubscribe subscribe sunsubscribe unsubscribe unwatch watch")
             .split(" ", -1));
 
     private final Scripts scripts;

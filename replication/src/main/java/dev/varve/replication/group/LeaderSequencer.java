@@ -6,7 +6,9 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WaitLog;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
@@ -20,14 +22,14 @@ public final class LeaderSequencer {
     private final LongSupplier leadingTerm;
     private final LongFunction<RaftProposer> proposers;
     private final Ticker ticker;
+    private final WaitLog following = new WaitLog();
 
     /** The term that began last, or 0 if it has ended. */
     @GuardedBy("this")
     private long term;
 
-    /** The proposer of the term in which this node last decided commands. */
-    @GuardedBy("this")
-    private @Nullable RaftProposer proposer;
+    /** The proposer of the term in which this node last decided commands. Written under the monitor. */
+    private volatile @Nullable RaftProposer proposer;
 
     @GuardedBy("this")
     private long proposerTerm;
@@ -53,6 +55,7 @@ public final class LeaderSequencer {
         this.proposers = proposers;
         this.ticker = ticker;
         sequencer.suspend(notLeading());
+        following.begin(ticker.nanos());
     }
 
     /**
@@ -79,14 +82,29 @@ public final class LeaderSequencer {
         proposer = proposers.apply(newTerm);
         sequencer.resume(proposer);
         begun = true;
+        following.end(ticker.nanos());
         then.run();
     }
 
     /** Suspends the sequencer, because this node does not lead. */
     public synchronized void end() {
         term = 0;
+        if (begun) {
+            following.begin(ticker.nanos());
+        }
         begun = false;
         sequencer.suspend(notLeading());
+    }
+
+    /** Returns when this node did not decide commands. */
+    WaitLog following() {
+        return following;
+    }
+
+    /** Returns when entries of this node's last term as leader were in flight, within a period. */
+    Periods entriesInFlight(long fromNanos, long toNanos) {
+        RaftProposer last = proposer;
+        return last == null ? Periods.NONE : last.waits(fromNanos, toNanos);
     }
 
     /** Returns whether this node decides commands. */

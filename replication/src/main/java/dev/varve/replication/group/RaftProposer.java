@@ -13,7 +13,9 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WaitLog;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -61,6 +63,7 @@ public final class RaftProposer implements Proposer {
     private final Log log;
     private final Ticker ticker;
     private final Watch watch;
+    private final WaitLog waits = new WaitLog();
     private final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
@@ -298,7 +301,9 @@ public final class RaftProposer implements Proposer {
 
     private void end(Entry entry, long firstRevision, @Nullable ProposalException cause) {
         StoreException failure = cause == null ? null : failure(cause);
-        watch.ended(ticker.nanos() - entry.begin);
+        long now = ticker.nanos();
+        watch.ended(now - entry.begin);
+        waits.add(entry.begin, now);
         lock.lock();
         try {
             entry.ended = true;
@@ -391,6 +396,19 @@ public final class RaftProposer implements Proposer {
             }
             next.report();
         }
+    }
+
+    /** Returns when entries were in flight, within a period. */
+    Periods waits(long fromNanos, long toNanos) {
+        Periods open;
+        lock.lock();
+        try {
+            Entry oldest = entries.peek();
+            open = oldest == null ? Periods.NONE : Periods.of(oldest.begin, toNanos);
+        } finally {
+            lock.unlock();
+        }
+        return waits.during(fromNanos, toNanos).or(open.and(Periods.of(fromNanos, toNanos)));
     }
 
     @Override

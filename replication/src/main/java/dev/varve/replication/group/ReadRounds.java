@@ -3,7 +3,9 @@ package dev.varve.replication.group;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WaitLog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +29,7 @@ public final class ReadRounds {
     private final long timeoutMillis;
     private final Ticker ticker;
     private final Delay delay;
+    private final WaitLog waits = new WaitLog();
     private final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
@@ -113,6 +116,18 @@ public final class ReadRounds {
         }
     }
 
+    /** Returns when rounds were in flight or waited to be repeated, within a period. */
+    Periods waits(long fromNanos, long toNanos) {
+        Periods open;
+        lock.lock();
+        try {
+            open = asked.isEmpty() ? Periods.NONE : Periods.of(asked.getFirst().nanos, toNanos);
+        } finally {
+            lock.unlock();
+        }
+        return waits.during(fromNanos, toNanos).or(open.and(Periods.of(fromNanos, toNanos)));
+    }
+
     private static StoreException stopping() {
         return new StoreException(StoreException.Kind.CLOSED, "the node is stopping");
     }
@@ -167,6 +182,7 @@ public final class ReadRounds {
             if (!take(next)) {
                 return; // This object was closed in the meantime, or the answer is too late.
             }
+            waits.add(next.nanos, ticker.nanos());
             List<Read> reads = next.takeReads();
             if (cause == null) {
                 reads.forEach(read -> read.callback().accept(null));
@@ -195,7 +211,10 @@ public final class ReadRounds {
         if (left > 0) {
             delay.run(this::look, TimeUnit.NANOSECONDS.toMillis(left) + 1);
         }
-        silent.forEach(each -> failed(each.takeReads(), "no answer within " + timeoutMillis + " ms"));
+        for (Asked each : silent) {
+            waits.add(each.nanos, ticker.nanos());
+            failed(each.takeReads(), "no answer within " + timeoutMillis + " ms");
+        }
     }
 
     private void ended() {
@@ -210,6 +229,7 @@ public final class ReadRounds {
 
     private void failed(List<Read> reads, String cause) {
         long now = ticker.nanos();
+        waits.add(now, now + TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
         List<Read> late = new ArrayList<>();
         lock.lock();
         try {

@@ -257,6 +257,16 @@ public final class ReplicatedStore {
         timeRounds.await(deadlineNanos, callback);
     }
 
+    /** See {@link ServedStore#groupWaits}. */
+    public GroupWaits waits(long fromNanos, long toNanos) {
+        return new GroupWaits(
+                decisions.following().during(fromNanos, toNanos),
+                decisions.entriesInFlight(fromNanos, toNanos),
+                rounds.waits(fromNanos, toNanos)
+                        .or(leaseRounds.waits(fromNanos, toNanos))
+                        .or(timeRounds.waits(fromNanos, toNanos)));
+    }
+
     /** Returns the statistics of this node's sequencer. */
     public SequencerStats sequencerStats() {
         return sequencer.stats();

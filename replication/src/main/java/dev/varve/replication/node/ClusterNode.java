@@ -7,6 +7,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.group.ReplicatedStore;
 import dev.varve.replication.members.AppliedQuestions;
@@ -387,6 +388,11 @@ final class ClusterNode implements ServedStore {
     @Override
     public Durability durability(Durability asked) {
         return Durability.MAJORITY;
+    }
+
+    @Override
+    public GroupWaits groupWaits(long fromNanos, long toNanos) {
+        return replicated.waits(fromNanos, toNanos);
     }
 
     @Override

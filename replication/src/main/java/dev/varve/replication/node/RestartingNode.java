@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
+import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
@@ -471,6 +472,11 @@ public final class RestartingNode implements ServedStore {
     public @Nullable String unready() {
         String words = trouble;
         return words == null ? node.unready() : words;
+    }
+
+    @Override
+    public GroupWaits groupWaits(long fromNanos, long toNanos) {
+        return node.groupWaits(fromNanos, toNanos);
     }
 
     @Override

@@ -7,6 +7,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.operations.Times;
+import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
@@ -200,6 +201,11 @@ public interface ServedStore extends AutoCloseable {
 
     /** Returns the statistics of this node's sequencer. */
     SequencerStats sequencerStats();
+
+    /** Returns when this node waited for others within a period, on the ticker; null for a standalone store. */
+    default @Nullable GroupWaits groupWaits(long fromNanos, long toNanos) {
+        return null;
+    }
 
     /** Returns the members of the cluster and their status. */
     ClusterView view();

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Write;
 import dev.varve.commands.operations.Result;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
@@ -22,6 +23,11 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
     private List<Result> results = List.of();
     private long presentRevision;
 
+    // Only for a write that was submitted.
+    private @Nullable Write write;
+    private int bodyBytes;
+    private long submittedNanos;
+
     /**
      * Creates the answer to a request.
      *
@@ -35,6 +41,28 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
         this.request = request;
         this.asked = asked;
         this.form = form;
+    }
+
+    /** Keeps what describes the request if it turns out slow, or is sampled. */
+    void submitted(Write submitted, int bytes, long nowNanos) {
+        write = submitted;
+        bodyBytes = bytes;
+        submittedNanos = nowNanos;
+    }
+
+    /** The keys that the write names; none if it was not submitted. */
+    List<byte[]> keys() {
+        return write == null ? List.of() : write.keys();
+    }
+
+    @Override
+    protected long requestBytes() {
+        return request.sizeBytes() + bodyBytes;
+    }
+
+    @Override
+    protected long submittedNanos(long otherwise) {
+        return write == null ? otherwise : submittedNanos;
     }
 
     @Override

@@ -1,14 +1,21 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
+import dev.varve.server.metrics.CommandCounter;
+import dev.varve.server.metrics.Protocol;
+import dev.varve.server.metrics.ProtocolMetrics;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RemoteClient;
+import dev.varve.server.net.TimedRequest;
+import dev.varve.server.traffic.RequestFacts;
+import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteTerms;
@@ -18,6 +25,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.util.ReferenceCountUtil;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -36,6 +44,9 @@ final class HttpConnection extends Connection {
     /** Null if the current request is none. */
     private @Nullable WatchHandler watching;
 
+    /** The size of the body of the current request. */
+    private int bodyBytes;
+
     /**
      * Creates the handler of an accepted connection.
      *
@@ -48,7 +59,7 @@ final class HttpConnection extends Connection {
             EventLoopContext loop,
             Channel channel,
             @Nullable Problem refusal) {
-        super(loop, channel, refusal);
+        super(Protocol.HTTP, loop, channel, refusal);
         this.server = server;
         this.answers = answers;
         this.reader = new RequestReader(this);
@@ -88,6 +99,7 @@ final class HttpConnection extends Connection {
 
     /** Handles a request that has been read completely. */
     void dispatch(Request request, byte[] body) {
+        bodyBytes = body.length;
         Endpoint endpoint = request.endpoint();
         String awaited = server().awaited();
         if (awaited != null && endpoint != null && endpoint.needsStore()) {
@@ -163,13 +175,15 @@ final class HttpConnection extends Connection {
      * @param form how the route answers
      */
     void submit(Request request, Write write, WriteTerms terms, WriteAnswer form) {
-        if (loop().now() - request.deadlineNanos() > 0) {
+        long now = loop().now();
+        if (now - request.deadlineNanos() > 0) {
             fail(request, Refusals.deadlineExceeded());
             return;
         }
         Exchange exchange = new Exchange(this, request, reader.takeLease(), terms.durability(), form);
+        exchange.submitted(write, bodyBytes, now);
         enqueue(exchange);
-        server().keys().write(request.caller(), write, terms, exchange);
+        server().keys().write(request.caller(), write.observedBy(waits()), terms, exchange);
     }
 
     /** Answers with an error. */
@@ -241,6 +255,58 @@ final class HttpConnection extends Connection {
             server.refused(exchange.request(), authentication.client().address(), problem.code());
         }
         write(exchange.encode(answers, channel().alloc(), last));
+    }
+
+    @Override
+    public void write(ByteBuf bytes) {
+        encoded(bytes.readableBytes());
+        super.write(bytes);
+    }
+
+    @Override
+    protected void countCommand(TimedRequest request, @Nullable ErrorCode error, long latencyNanos) {
+        Endpoint endpoint = ((Request) request).endpoint();
+        CommandCounter counter = endpoint == null
+                ? metrics().command(ProtocolMetrics.UNKNOWN, name -> name)
+                : metrics().command(endpoint, HttpConnection::name);
+        counter.answered(error != null, latencyNanos);
+    }
+
+    private static String name(Endpoint endpoint) {
+        return endpoint.methods().getFirst() + " " + endpoint.path();
+    }
+
+    @Override
+    protected RequestFacts describe(
+            TimedRequest timed, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long answerBytes) {
+        Request request = (Request) timed;
+        Endpoint endpoint = request.endpoint();
+        Caller sender = error == ErrorCode.UNAUTHENTICATED ? null : request.sender();
+        byte[] key = request.key();
+        List<byte[]> keys = key != null ? List.of(key) : answer instanceof Exchange write ? write.keys() : List.of();
+        RemoteClient client = authentication.client();
+        return new RequestFacts(
+                Protocol.HTTP,
+                endpoint == null ? ProtocolMetrics.UNKNOWN : name(endpoint),
+                switch (request.kind()) {
+                    case OTHER -> RequestFacts.Access.UNCOUNTED;
+                    case READ, RANGE -> RequestFacts.Access.READS;
+                    case PUT, INCREMENT, BATCH_PUT, BATCH, DELETE, DELETE_RANGE -> RequestFacts.Access.WRITES;
+                },
+                keys,
+                new RequestFacts.Client(sender == null ? null : sender.name(), client.address(), client.port(), ""),
+                requestBytes(request, answer),
+                answerBytes,
+                error == null ? "ok" : error.code(),
+                sender != null && !refusesSender(error) && keys.stream().allMatch(sender::mayUse));
+    }
+
+    /** A backup is as slow as its client asks. Monitoring must not fill the log while it waits for a silent node. */
+    @Override
+    protected boolean mayBeSlow(TimedRequest request) {
+        Endpoint endpoint = ((Request) request).endpoint();
+        return endpoint == null
+                || (endpoint.permission() != Permission.BACKUP && endpoint.permission() != Permission.MONITOR);
     }
 
     @Override

@@ -108,6 +108,11 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     // ---- Called by the service ----
 
     @Override
+    public void waitsFor(Wait wait) {
+        connection.waitsFor(wait);
+    }
+
+    @Override
     public Executor suspend() {
         return connection.suspend(Refusals.deadlineExceeded());
     }

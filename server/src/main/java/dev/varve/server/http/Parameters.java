@@ -77,6 +77,11 @@ final class Parameters {
         }
     }
 
+    /** The key that was parsed, or else the prefix or the start of the range; null if there is none. */
+    byte @Nullable [] firstKey() {
+        return key != null || range == null ? key : range.asked().start();
+    }
+
     /** A variable part of the path. */
     String variable(int index) {
         return Objects.requireNonNull(resource.variables(head.path()), "the path is one of the resource")

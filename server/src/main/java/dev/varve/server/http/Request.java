@@ -27,7 +27,9 @@ import org.jspecify.annotations.Nullable;
  * @param accept the {@code Accept} header, or null
  * @param head the head; null if it could not be parsed
  * @param sender the user who sent the request; null if unknown, or if the store is not open yet
+ * @param key the key in the parameters, or the start of their range; null if there is none
  */
+@SuppressWarnings("ArrayRecordComponent") // Never compared.
 record Request(
         @Nullable Endpoint endpoint,
         Endpoint.@Nullable Handler handler,
@@ -39,7 +41,8 @@ record Request(
         boolean headOnly,
         @Nullable String accept,
         @Nullable RequestHead head,
-        @Nullable Caller sender)
+        @Nullable Caller sender,
+        byte @Nullable [] key)
         implements TimedRequest {
 
     private static final int SHOWN_CHARACTERS_MAX = 60;
@@ -79,7 +82,8 @@ record Request(
                     false,
                     null,
                     head,
-                    sender);
+                    sender,
+                    null);
         }
         Endpoint endpoint = resource.byMethod().get(head.method());
         if (endpoint == null) {
@@ -124,7 +128,8 @@ record Request(
                 head.headOnly(),
                 head.accept(),
                 head,
-                sender);
+                sender,
+                parameters.firstKey());
     }
 
     /** True if the request is answered whoever sends it, such as the probe of a load balancer. */
@@ -150,7 +155,8 @@ record Request(
                 head != null && head.headOnly(),
                 null,
                 head,
-                sender);
+                sender,
+                null);
     }
 
     /** Who sends the request, which was dispatched to a handler that needs a store. */
@@ -161,6 +167,11 @@ record Request(
     @Override
     public OperationKind kind() {
         return endpoint == null ? OperationKind.OTHER : endpoint.kind();
+    }
+
+    @Override
+    public long sizeBytes() {
+        return key == null ? 0 : key.length;
     }
 
     /** How the body is read. */

@@ -229,6 +229,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         Problem problem = problemBehindBody;
         body = null;
         problemBehindBody = null;
+        readingEnded(understood.startNanos());
         work();
         if (problem == null) {
             connection.dispatch(understood, bytes);

@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
 public final class LoopMetrics {
 
     private final Map<OperationKind, OperationMetrics> operations = new EnumMap<>(OperationKind.class);
+    private final ProtocolMetrics http = new ProtocolMetrics();
+    private final ProtocolMetrics redis = new ProtocolMetrics();
 
     private final AtomicLong plain = new AtomicLong();
     private final AtomicLong anonymous = new AtomicLong();
@@ -21,8 +23,11 @@ public final class LoopMetrics {
     }
 
     /** Records an answered request. {@code error} is null if it succeeded. */
-    public void answered(OperationKind kind, @Nullable ErrorCode error, long latencyNanos, boolean encrypted) {
-        of(kind).answered(error, latencyNanos);
+    public void answered(
+            Protocol protocol, OperationKind kind, @Nullable ErrorCode error, long latencyNanos, boolean encrypted) {
+        int bucket = LatencyBuckets.of(latencyNanos);
+        of(kind).answered(error, bucket, latencyNanos);
+        of(protocol).answered(bucket, latencyNanos);
         if (!encrypted) {
             plain.lazySet(plain.getPlain() + 1);
         }
@@ -53,6 +58,11 @@ public final class LoopMetrics {
     /** How many requests came without a secret. */
     long anonymous() {
         return anonymous.get();
+    }
+
+    /** The metrics of one protocol. */
+    public ProtocolMetrics of(Protocol protocol) {
+        return protocol == Protocol.HTTP ? http : redis;
     }
 
     OperationMetrics of(OperationKind kind) {

@@ -69,6 +69,7 @@ public final class MetricsPage {
     private MetricSnapshots collect() {
         List<MetricSnapshot> metrics = new ArrayList<>();
         metrics.addAll(RequestMetrics.collect(loops));
+        metrics.addAll(ProtocolMetrics.collect(loops));
         metrics.addAll(syncs.collect());
         metrics.addAll(StoreMetrics.collect(served.store()));
         metrics.addAll(ClusterMetrics.collect(served.view(), served.lastCompared()));

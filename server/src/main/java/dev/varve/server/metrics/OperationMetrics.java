@@ -24,10 +24,9 @@ final class OperationMetrics {
         }
     }
 
-    void answered(@Nullable ErrorCode error, long latencyNanos) {
+    void answered(@Nullable ErrorCode error, int bucket, long latencyNanos) {
         add(counter(error), 1);
         add(nanos, latencyNanos);
-        int bucket = LatencyBuckets.of(latencyNanos);
         buckets.lazySet(bucket, buckets.getPlain(bucket) + 1);
     }
 

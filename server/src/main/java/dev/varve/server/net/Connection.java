@@ -2,6 +2,11 @@ package dev.varve.server.net;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.server.metrics.Protocol;
+import dev.varve.server.metrics.ProtocolMetrics;
+import dev.varve.server.traffic.ClientWaits;
+import dev.varve.server.traffic.RequestFacts;
+import dev.varve.service.ReadRequest;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -43,7 +48,10 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     private final EventLoopContext loop;
     private final Channel channel;
+    private final Protocol protocol;
     private final ConnectionTimeouts timeouts;
+    private final ClientWaits waits;
+    private final RequestRecorder recorder;
 
     /** Requests that are not answered yet, oldest first. */
     private final Deque<PendingAnswer> unanswered = new ArrayDeque<>(2);
@@ -55,7 +63,10 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     private long unansweredBytes;
     private long suspensions;
-    private long answerNanos;
+
+    /** How much of the current answer has been encoded. */
+    private long answerBytes;
+
     private boolean inReadBurst;
     private boolean unflushed;
     private boolean answeredMark;
@@ -69,11 +80,15 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      *
      * @param refusal the only answer that the client gets if there are too many connections; otherwise null
      */
-    protected Connection(EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
+    @SuppressWarnings("this-escape") // The recorder only keeps the reference.
+    protected Connection(Protocol protocol, EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
+        this.protocol = protocol;
         this.loop = loop;
         this.channel = channel;
         this.refusal = refusal;
         this.timeouts = new ConnectionTimeouts(loop.network().timeouts(), loop.now());
+        this.waits = new ClientWaits(loop.network().ticker(), loop.now());
+        this.recorder = new RequestRecorder(this, loop.traffic(), waits);
     }
 
     // ---- Implemented by each protocol ----
@@ -87,6 +102,22 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      * @param last true if the connection closes after this answer
      */
     protected abstract void encode(PendingAnswer answer, boolean last);
+
+    /** Counts an answered request for its command or route, in the {@link #metrics}. */
+    protected abstract void countCommand(TimedRequest request, @Nullable ErrorCode error, long latencyNanos);
+
+    /**
+     * Describes a request that is slow or was sampled.
+     *
+     * @param answer null if its answer was not queued
+     */
+    protected abstract RequestFacts describe(
+            TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long answerBytes);
+
+    /** Returns false for a request that is never logged as slow. */
+    protected boolean mayBeSlow(TimedRequest request) {
+        return true;
+    }
 
     /** Called when the socket is writable again, to continue a streamed answer. */
     protected abstract void writable();
@@ -146,6 +177,31 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** The time that a client has to say what it wants. */
     protected final long headerNanos() {
         return timeouts.headerNanos();
+    }
+
+    /** The metrics of this protocol and event loop. */
+    protected final ProtocolMetrics metrics() {
+        return loop.metrics().of(protocol);
+    }
+
+    /** What the requests of this connection have waited for. */
+    public final ClientWaits waits() {
+        return waits;
+    }
+
+    /** See {@link ReadRequest#waitsFor}. */
+    public final void waitsFor(ReadRequest.Wait wait) {
+        waits.mark(wait == ReadRequest.Wait.DISK ? ClientWaits.Mark.COLD_READ : ClientWaits.Mark.REVISION);
+    }
+
+    /** Returns the size of a request. */
+    protected static long requestBytes(TimedRequest request, @Nullable PendingAnswer answer) {
+        return answer == null ? request.sizeBytes() : answer.requestBytes();
+    }
+
+    /** Returns whether an error means that the sender may not make the request. */
+    protected static boolean refusesSender(@Nullable ErrorCode error) {
+        return error == ErrorCode.UNAUTHENTICATED || error == ErrorCode.NOT_ALLOWED;
     }
 
     final ConnectionTimeouts timeouts() {
@@ -299,14 +355,13 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
             return;
         }
         long now = loop.now();
-        answerNanos = now;
         for (PendingAnswer next = unanswered.peek(); next != null && next.answerable(); next = unanswered.peek()) {
             unanswered.remove();
             unansweredBytes -= next.leaseBytes();
             boolean last = intake().state() == Intake.State.HEAD
                     && closesAfterThis(); // Otherwise another request is in progress.
             encode(next, last);
-            count(next.request(), next.error(), now);
+            count(next.request(), next, next.error(), now);
             if (last) {
                 end();
                 return;
@@ -316,9 +371,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         intake().advance();
     }
 
-    /** When the answers that are being {@linkplain #encode encoded} were ready. They share one look at the clock. */
-    protected final long answerNanos() {
-        return answerNanos;
+    /** Adds to the size of the answer that is being encoded. */
+    protected final void encoded(int bytes) {
+        answerBytes += bytes;
     }
 
     /** Returns whether the answer that is about to be sent is the last one of this connection. */
@@ -337,6 +392,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** Like {@link #answered}, for a request that is in the metrics already. */
     public final void completed() {
+        answerBytes = 0;
         intake().releaseLease();
         boolean last = closesAfterThis();
         intake().next();
@@ -350,13 +406,21 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** Adds a request to the metrics. */
     public final void count(TimedRequest request, @Nullable ErrorCode error, long now) {
-        loop.metrics().answered(request.kind(), error, now - request.startNanos(), encrypted);
+        count(request, null, error, now);
+    }
+
+    private void count(TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long now) {
+        long latencyNanos = now - request.startNanos();
+        loop.metrics().answered(protocol, request.kind(), error, latencyNanos, encrypted);
+        countCommand(request, error, latencyNanos);
+        recorder.answered(request, answer, error, answerBytes, now);
+        answerBytes = 0;
         timeouts.answered(now);
         served = true;
     }
 
     /** Writes without flushing. */
-    public final void write(ByteBuf bytes) {
+    public void write(ByteBuf bytes) {
         Sockets.write(channel, bytes);
     }
 
@@ -379,6 +443,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext context) {
+        recorder.writabilityChanged(channel.isWritable());
         if (channel.isWritable()) {
             writable();
             intake().advance();
@@ -485,6 +550,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         loop.closed(this);
+        guard(() -> recorder.closed(answerBytes));
         abandonWork();
         unanswered.clear();
     }

@@ -56,6 +56,15 @@ final class ConnectionTimeouts {
         }
     }
 
+    /** When the current request began to arrive, but not before the last answer. */
+    long arrivingSinceNanos() {
+        return Math.max(headBeganNanos, lastAnsweredNanos);
+    }
+
+    long lastReceivedNanos() {
+        return lastReceivedNanos;
+    }
+
     /** Starts the time for a request body. */
     void awaitsBody(long now) {
         bodyBeganNanos = now;

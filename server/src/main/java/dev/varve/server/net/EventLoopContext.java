@@ -1,6 +1,8 @@
 package dev.varve.server.net;
 
 import dev.varve.server.metrics.LoopMetrics;
+import dev.varve.server.traffic.ClientWaits;
+import dev.varve.server.traffic.LoopTraffic;
 import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -37,6 +39,7 @@ public final class EventLoopContext {
     private final NetworkContext network;
     private final EventLoop eventLoop;
     private final LoopMetrics metrics = new LoopMetrics();
+    private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
     private final List<Runnable> refreshers = new CopyOnWriteArrayList<>();
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
@@ -45,6 +48,7 @@ public final class EventLoopContext {
     EventLoopContext(NetworkContext network, EventLoop eventLoop) {
         this.network = network;
         this.eventLoop = eventLoop;
+        this.traffic = network.traffic().newLoop();
     }
 
     /** Starts the timer that checks the timeouts. */
@@ -83,6 +87,10 @@ public final class EventLoopContext {
     /** The metrics of this loop. */
     public LoopMetrics metrics() {
         return metrics;
+    }
+
+    LoopTraffic traffic() {
+        return traffic;
     }
 
     /** The time in nanoseconds from an arbitrary origin. Only differences are meaningful. */
@@ -141,6 +149,7 @@ public final class EventLoopContext {
             PendingAnswer next = answer.previouslyCompleted;
             answer.previouslyCompleted = null;
             answer.settleByResult();
+            answer.connection().waits().mark(ClientWaits.Mark.WRITE);
             if (answer.leaseBytes() > 0) {
                 network.memory().release(answer.leaseBytes());
             }
@@ -158,8 +167,10 @@ public final class EventLoopContext {
     private void tick() {
         refresh();
         try {
+            traffic.tick();
             if (!connections.isEmpty()) {
                 long now = now();
+                traffic.pollPauses(now);
                 for (Connection connection : List.copyOf(connections)) {
                     connection.guard(() -> {
                         connection.timeouts().check(connection, now);

@@ -1,6 +1,7 @@
 package dev.varve.server.net;
 
 import dev.varve.protocol.Problem;
+import dev.varve.server.traffic.ClientWaits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,7 @@ public abstract class Intake {
     private long leaseBytes;
     private MemoryBudget.@Nullable Waiter waiter;
     private long waits;
+    private long earlyNanos;
     private @Nullable Runnable onTurn;
 
     protected Intake(Connection connection) {
@@ -101,9 +103,30 @@ public abstract class Intake {
         state = State.WORK;
     }
 
+    /** Records how long the current request took to arrive, now that no more of it will. This reads no clock. */
+    protected final void readingEnded(long startNanos) {
+        recordReading(startNanos, connection.timeouts().lastReceivedNanos());
+    }
+
+    private void recordReading(long startNanos, long endNanos) {
+        earlyNanos = Math.max(0, startNanos - connection.timeouts().arrivingSinceNanos());
+        connection.waits().add(ClientWaits.Kind.READING, startNanos - earlyNanos, endNanos);
+    }
+
+    /** Lets the duration of the current request count from another time, because its client chose to wait. */
+    public final void countFrom(TimedRequest current, long beganNanos) {
+        earlyNanos = current.startNanos() - beganNanos;
+    }
+
+    /** How long before its {@linkplain TimedRequest#startNanos start} the duration of the current request begins. */
+    final long earlyNanos() {
+        return earlyNanos;
+    }
+
     /** Allows the next request, because the current one is answered or its answer is queued. */
     protected void next() {
         state = State.HEAD;
+        earlyNanos = 0;
         connection.timeouts().awaitsHead(hasInput());
     }
 
@@ -126,12 +149,17 @@ public abstract class Intake {
 
     /** Abandons the current request, and releases its memory or its place in the queue for memory. */
     protected void abandon() {
+        TimedRequest current = request();
+        if (state == State.BODY && current != null) {
+            recordReading(current.startNanos(), connection.loop().now());
+        }
         onTurn = null;
         releaseLease();
         MemoryBudget.Waiter waiting = waiter;
         waiter = null;
         waits++;
         if (waiting != null) {
+            connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
             memory.of(waiting.bytes()).cancel(waiting);
         }
     }
@@ -157,6 +185,7 @@ public abstract class Intake {
         }
         state = State.MEMORY;
         long wait = ++waits;
+        connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
         waiter = budget.await(wanted, () -> connection.later(() -> granted(wait, wanted, whenGranted)));
     }
 
@@ -177,6 +206,7 @@ public abstract class Intake {
             return;
         }
         waiter = null;
+        connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
         leaseBytes = bytes;
         state = State.WORK;
         whenGranted.run();

@@ -2,6 +2,7 @@ package dev.varve.server.net;
 
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.Gauge;
+import dev.varve.server.traffic.Traffic;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -15,6 +16,7 @@ public final class NetworkContext {
     private final int connectionsMax;
     private final LongSupplier ticker;
     private final AnonymousClients anonymousClients;
+    private final Traffic traffic;
     private final AtomicInteger connections = new AtomicInteger();
     private volatile boolean draining;
 
@@ -32,6 +34,7 @@ public final class NetworkContext {
         this.connectionsMax = connectionsMax;
         this.ticker = ticker;
         this.anonymousClients = new AnonymousClients(wallClock);
+        this.traffic = new Traffic(ticker, wallClock);
     }
 
     Timeouts timeouts() {
@@ -59,6 +62,11 @@ public final class NetworkContext {
     /** The clients that send no secret. */
     public AnonymousClients anonymousClients() {
         return anonymousClients;
+    }
+
+    /** The slow requests and the load. */
+    public Traffic traffic() {
+        return traffic;
     }
 
     /** The number of open connections. */

@@ -15,6 +15,9 @@ public abstract class PendingAnswer {
     private final Connection connection;
     private final long leaseBytes;
 
+    /** See {@link Intake#earlyNanos}. */
+    private final long earlyNanos;
+
     /** The failure passed to {@link #complete}. */
     private @Nullable Problem result;
 
@@ -30,10 +33,21 @@ public abstract class PendingAnswer {
     protected PendingAnswer(Connection connection, long leaseBytes) {
         this.connection = connection;
         this.leaseBytes = leaseBytes;
+        this.earlyNanos = connection.intake().earlyNanos();
     }
 
     /** The request that this answer belongs to. */
     public abstract TimedRequest request();
+
+    /** The size of the request. */
+    protected long requestBytes() {
+        return request().sizeBytes();
+    }
+
+    /** When the request was submitted, so that the connection could read the next one. Otherwise the given time. */
+    protected long submittedNanos(long otherwise) {
+        return otherwise;
+    }
 
     /**
      * Records the result. Called once, from any thread.
@@ -68,6 +82,10 @@ public abstract class PendingAnswer {
 
     final Connection connection() {
         return connection;
+    }
+
+    final long earlyNanos() {
+        return earlyNanos;
     }
 
     final long leaseBytes() {

@@ -15,6 +15,7 @@ public final class RemoteClient {
 
     private final EventLoopContext loop;
     private final String address;
+    private final int port;
     private final boolean sameMachine;
 
     /** When the connection last said so. */
@@ -25,6 +26,7 @@ public final class RemoteClient {
         this.notedNanos = loop.now() - NOTED_NANOS;
         InetAddress client = address(channel.remoteAddress());
         this.address = client == null ? "" : client.getHostAddress();
+        this.port = channel.remoteAddress() instanceof InetSocketAddress internet ? internet.getPort() : 0;
         this.sameMachine =
                 client != null && (client.isLoopbackAddress() || client.equals(address(channel.localAddress())));
     }
@@ -36,6 +38,11 @@ public final class RemoteClient {
     /** The IP address; empty if it is unknown. */
     public String address() {
         return address;
+    }
+
+    /** The client's port; 0 if it is unknown. */
+    public int port() {
+        return port;
     }
 
     /** True if the client runs on this machine. */

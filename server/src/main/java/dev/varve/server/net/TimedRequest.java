@@ -13,4 +13,9 @@ public interface TimedRequest {
 
     /** The time by which the request must be answered. */
     long deadlineNanos();
+
+    /** The size of the request, as far as it was known at its start. */
+    default long sizeBytes() {
+        return 0;
+    }
 }

@@ -35,6 +35,9 @@ final class BlockedClient implements Waiter {
     private boolean trying;
     private boolean ended;
 
+    /** When the last try began. */
+    private long triedNanos;
+
     /** What to do if the try in progress finds nothing; null to go on waiting. */
     private @Nullable Runnable ifEmpty;
 
@@ -120,6 +123,7 @@ final class BlockedClient implements Waiter {
                 return;
             }
             trying = true;
+            triedNanos = connection.loop().now();
             try {
                 connection
                         .plans()
@@ -136,10 +140,10 @@ final class BlockedClient implements Waiter {
             return;
         } else if (problem != null) {
             end();
-            connection.answerProblem(answered(), problem);
+            connection.answerProblem(answeredByTry(), problem);
         } else if (!isNil(reply)) {
             end();
-            connection.send(answered(), reply.length, out -> out.encoded(reply));
+            connection.send(answeredByTry(), reply.length, out -> out.encoded(reply));
         } else if (ifEmpty != null) {
             ifEmpty.run();
         } else if (!hangsUp()) {
@@ -244,7 +248,15 @@ final class BlockedClient implements Waiter {
     /** Returns the request as if it began now. The wait is no latency, and would hide slow requests in the metrics. */
     private Request answered() {
         long now = connection.loop().now();
-        return new Request(
-                request.kind(), request.command(), request.key(), now, now, request.version3(), request.silent());
+        Request answered = request.startedAt(now);
+        connection.reader().countFrom(answered, now);
+        return answered;
+    }
+
+    /** The try that gives the reply can be slow, like any other command. */
+    private Request answeredByTry() {
+        Request answered = answered();
+        connection.reader().countFrom(answered, triedNanos);
+        return answered;
     }
 }

@@ -1,5 +1,10 @@
 package dev.varve.server.resp;
 
+import dev.varve.server.metrics.CommandCounter;
+import dev.varve.server.metrics.CommandCounter.Counts;
+import dev.varve.server.metrics.LoopMetrics;
+import dev.varve.server.metrics.Protocol;
+import dev.varve.server.metrics.ProtocolMetrics;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -22,34 +27,35 @@ final class CommandCounts {
     private static final List<String> REJECTIONS =
             List.of("NOAUTH ", "NOPERM ", "LOADING ", "OOM ", "ERR wrong number of arg", "ERR unknown subcommand");
 
-    private static final class Calls {
-        final LongAdder count = new LongAdder();
-        final LongAdder nanos = new LongAdder();
-        final LongAdder rejected = new LongAdder();
-        final LongAdder failed = new LongAdder();
-    }
-
-    private final Map<String, Calls> commands = new ConcurrentHashMap<>();
+    private final List<LoopMetrics> loops;
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
 
-    /** @param error the beginning of the reply if that is an error; otherwise null */
-    void answered(Request request, @Nullable String error, long nowNanos) {
+    /** The metrics never go back, so a reset only remembers them. */
+    private volatile Map<String, Counts> atReset = Map.of();
+
+    CommandCounts(List<LoopMetrics> loops) {
+        this.loops = loops;
+    }
+
+    /** Returns what metrics and logs call a command. */
+    static String label(String command) {
+        return command.isEmpty() ? ProtocolMetrics.UNKNOWN : command;
+    }
+
+    /**
+     * @param metrics those of the calling event loop
+     * @param command the name in the table of commands, or the empty string
+     * @param error the beginning of the reply if that is an error; otherwise null
+     */
+    void answered(ProtocolMetrics metrics, String command, @Nullable String error, long latencyNanos) {
+        CommandCounter counter = metrics.command(command, CommandCounts::label);
         if (error != null) {
             errors.computeIfAbsent(code(error), _ -> new LongAdder()).increment();
         }
-        if (request.command().isEmpty()) {
-            return;
-        }
-        Calls calls = commands.get(request.command()); // Takes no lock, unlike computeIfAbsent.
-        calls = calls == null ? commands.computeIfAbsent(request.command(), _ -> new Calls()) : calls;
         if (error != null && REJECTIONS.stream().anyMatch(error::startsWith)) {
-            calls.rejected.increment();
-            return;
-        }
-        calls.count.increment();
-        calls.nanos.add(nowNanos - request.startNanos());
-        if (error != null) {
-            calls.failed.increment();
+            counter.rejected();
+        } else {
+            counter.answered(error != null, latencyNanos);
         }
     }
 
@@ -67,18 +73,22 @@ final class CommandCounts {
     /** Returns the lines of the section {@code commandstats}. */
     String commandLines() {
         StringBuilder lines = new StringBuilder();
-        new TreeMap<>(commands).forEach((name, calls) -> {
-            long count = calls.count.sum();
-            long micros = calls.nanos.sum() / 1000;
+        Map<String, Counts> before = atReset;
+        ProtocolMetrics.commands(loops, Protocol.REDIS).forEach((name, total) -> {
+            Counts counts = total.minus(before.getOrDefault(name, Counts.NONE));
+            if (name.equals(ProtocolMetrics.UNKNOWN) || counts.carriedOut() + counts.rejected() == 0) {
+                return;
+            }
+            long micros = counts.nanos() / 1000;
             lines.append(String.format(
                     Locale.ROOT,
                     "cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d\r\n",
                     name,
-                    count,
+                    counts.carriedOut(),
                     micros,
-                    (double) micros / Math.max(1, count),
-                    calls.rejected.sum(),
-                    calls.failed.sum()));
+                    (double) micros / Math.max(1, counts.carriedOut()),
+                    counts.rejected(),
+                    counts.failed()));
         });
         return lines.toString();
     }
@@ -91,7 +101,7 @@ final class CommandCounts {
     }
 
     void reset() {
-        commands.clear();
+        atReset = ProtocolMetrics.commands(loops, Protocol.REDIS);
         errors.clear();
     }
 }

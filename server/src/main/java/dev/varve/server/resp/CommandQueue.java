@@ -171,6 +171,11 @@ final class CommandQueue {
         return contents;
     }
 
+    /** The size of the queued commands and the watched keys, as it counts against the limit of a write. */
+    long sizeBytes() {
+        return sizeBytes;
+    }
+
     /** Ends the transaction and forgets the watched keys. */
     void end() {
         queued = new ArrayList<>();

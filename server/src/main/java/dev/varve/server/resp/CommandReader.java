@@ -76,6 +76,7 @@ final class CommandReader extends Intake {
     void handles(Request current) {
         request = current;
         complete = true;
+        readingEnded(current.startNanos());
     }
 
     /** Called some times a second. */
@@ -320,13 +321,18 @@ final class CommandReader extends Intake {
             return;
         }
         Request refused = complete ? request : null;
+        boolean arriving = state() == State.BODY || state() == State.MEMORY;
         abandon();
         connection.abandonAnswer();
         if (refused == null) { // The next command cannot be found in the input.
             decoder.drop();
             connection.takeNoMore();
+            refused = connection.newRequest();
+            if (arriving) {
+                readingEnded(refused.startNanos());
+            }
         }
-        connection.answerProblem(refused == null ? connection.newRequest() : refused, problem);
+        connection.answerProblem(refused, problem);
     }
 
     @Override

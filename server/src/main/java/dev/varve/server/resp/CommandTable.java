@@ -60,6 +60,7 @@ final class CommandTable {
         add(RespCommand.of(
                 "wait 3 0 0 0 slow,connection noscript", ServerCommands::waitFor, ServerCommands::waitInTransaction));
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
+        plan("slowlog -2 0 0 0 slow - get:-2,len:2,reset:2,help:2", SlowLogCommand::slowlog);
         plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);
         subcommands("xgroup", "create:-5,createconsumer:5,delconsumer:5,destroy:4,setid:-5,help:2");

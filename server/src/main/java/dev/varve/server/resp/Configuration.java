@@ -8,8 +8,11 @@ import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
+import dev.varve.server.traffic.SlowLog;
 import dev.varve.service.Permission;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -32,12 +35,14 @@ final class Configuration {
             stream-node-max-bytes 4096 stream-node-max-entries 100 zset-max-listpack-entries 128
             zset-max-listpack-value 64 zset-max-ziplist-entries 128 zset-max-ziplist-value 64""";
 
+    private static final String SLOWER_THAN = "slowlog-log-slower-than";
+
     /** A setting. Its second function checks a new value, and returns what sets it. */
     private record Setting(Supplier<String> value, Function<String, Runnable> change) {}
 
     private final Map<String, Setting> settings = new TreeMap<>();
 
-    Configuration(RespOptions options, Scripts scripts) {
+    Configuration(RespOptions options, Scripts scripts, SlowLog slow) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
@@ -54,6 +59,11 @@ final class Configuration {
         }));
         number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
+        fixed("slowlog-max-len", Integer.toString(SlowLog.CAPACITY));
+        number(
+                SLOWER_THAN,
+                slow::thresholdMicros,
+                micros -> slow.setThreshold(micros < 0 ? null : Duration.of(micros, ChronoUnit.MICROS)));
         String[] words = THRESHOLDS.split("\\s", -1);
         for (int i = 0; i < words.length; i += 2) {
             AtomicLong value = new AtomicLong(Long.parseLong(words[i + 1]));
@@ -76,7 +86,8 @@ final class Configuration {
             Long number = Numbers.parse(text.getBytes(StandardCharsets.ISO_8859_1));
             if (number == null) {
                 throw invalid(name, "couldn't be parsed into an integer");
-            } else if (number < 0 && !name.startsWith("list-max-")) { // There, a negative number stands for a size.
+            } else if (number < 0 && !name.startsWith("list-max-") && !name.equals(SLOWER_THAN)) {
+                // In those settings, a negative number stands for a size, or for "off".
                 throw invalid(name, "must be between 0 and " + Long.MAX_VALUE + " inclusive");
             }
             return () -> change.accept(number);

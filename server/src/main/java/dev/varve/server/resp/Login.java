@@ -36,6 +36,12 @@ final class Login {
         return caller == null || caller.isAnonymous() ? null : caller.name();
     }
 
+    /** The last user of the connection, who may be anonymous; null if there was none. */
+    @Nullable
+    Caller last() {
+        return caller;
+    }
+
     /**
      * Logs in with a secret. The former user stays if the secret is not valid.
      *

@@ -57,6 +57,11 @@ abstract class PendingRead implements ReadRequest {
     }
 
     @Override
+    public final void waitsFor(Wait wait) {
+        connection.waitsFor(wait);
+    }
+
+    @Override
     public final Executor suspend() {
         return connection.suspend(Refusals.deadlineExceeded());
     }

@@ -8,6 +8,7 @@ import dev.varve.redis.Plan;
 import dev.varve.redis.RespEncoder;
 import dev.varve.redis.Task;
 import dev.varve.service.Caller;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -100,6 +101,18 @@ class PipedCommand extends RespConnection.Reply {
     @Override
     protected final boolean isLate(long now) {
         return false; // Its pipeline has the deadline.
+    }
+
+    @Override
+    protected final long submittedNanos(long otherwise) {
+        return request().startNanos();
+    }
+
+    /** Returns the keys that the command names, as the store names them. */
+    final List<byte[]> keys() {
+        List<byte[]> keys = new ArrayList<>();
+        direct.operations().forEach(operation -> keys.addAll(operation.keys()));
+        return keys;
     }
 
     @Override

@@ -9,6 +9,7 @@ import dev.varve.redis.RedisCall;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
+import dev.varve.server.traffic.ClientWaits;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import java.util.List;
@@ -118,12 +119,26 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     @Override
     public final void withMemory(long bytes, Runnable then) {
-        awaitsMemory = true;
+        setAwaitsMemory(true);
         connection.backlog().expect(bytes, () -> {
-            awaitsMemory = false;
+            setAwaitsMemory(false);
             then.run();
         });
         connection.plans().hurry();
+    }
+
+    private void setAwaitsMemory(boolean waits) {
+        if (waits && !awaitsMemory) {
+            connection.waits().begin(ClientWaits.Kind.RESULT_MEMORY);
+        } else if (!waits && awaitsMemory) {
+            connection.waits().end(ClientWaits.Kind.RESULT_MEMORY);
+        }
+        awaitsMemory = waits;
+    }
+
+    @Override
+    public final void waitsFor(Wait wait) {
+        connection.waitsFor(wait);
     }
 
     @Override
@@ -169,6 +184,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private void fail(Problem problem) {
         boolean unknown = problem.code() == ErrorCode.OUTCOME_UNKNOWN;
+        if (isInFlight()) {
+            connection.waits().mark(ClientWaits.Mark.WRITE);
+        }
         close();
         for (PipedCommand command : commands) {
             command.end(unknown && command.onlyReads ? LOST_READ : problem);
@@ -186,6 +204,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private void leave() {
         over = true;
+        setAwaitsMemory(false);
         connection.backlog().arrived();
         connection.plans().left();
     }

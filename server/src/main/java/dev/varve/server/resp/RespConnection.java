@@ -7,12 +7,15 @@ import dev.varve.redis.Database;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.metrics.Protocol;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.RemoteClient;
 import dev.varve.server.net.RequestMemory;
+import dev.varve.server.net.TimedRequest;
+import dev.varve.server.traffic.RequestFacts;
 import dev.varve.service.ServiceException;
 import dev.varve.service.waits.SubscriptionKind;
 import io.netty.buffer.ByteBuf;
@@ -53,6 +56,9 @@ final class RespConnection extends Connection {
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
 
+    /** The beginning of the reply that is about to be counted, if that is an error. */
+    private @Nullable String replyError;
+
     /** When it was last checked that the client has logged in. */
     private long checkedNanos;
 
@@ -62,7 +68,7 @@ final class RespConnection extends Connection {
      * @param refusal the only answer that the client gets if there are too many connections; otherwise null
      */
     RespConnection(RespServer server, EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
-        super(loop, channel, refusal);
+        super(Protocol.REDIS, loop, channel, refusal);
         this.server = server;
         this.backlog = new Backlog(this);
         this.reader = new CommandReader(this, backlog);
@@ -165,13 +171,13 @@ final class RespConnection extends Connection {
 
     /** Creates the request of a command whose name is not known yet. */
     Request newRequest() {
-        return newRequest(OperationKind.OTHER, "", null, false);
+        return newRequest(OperationKind.OTHER, "", null, 0, false);
     }
 
     /** Creates the request of the current command. */
-    Request newRequest(OperationKind kind, String command, byte @Nullable [] key, boolean silent) {
+    Request newRequest(OperationKind kind, String command, byte @Nullable [] key, long sizeBytes, boolean silent) {
         long now = reader.startNanos();
-        return new Request(kind, command, key, now, now + requestNanos(), session.version3(), silent);
+        return new Request(kind, command, key, sizeBytes, now, now + requestNanos(), session.version3(), silent);
     }
 
     // ---- Replies ----
@@ -212,10 +218,11 @@ final class RespConnection extends Connection {
 
     /** Sends the reply to a read, which is the only command that is not answered. */
     void send(Request request, int expectedBytes, Consumer<RespWriter> reply) {
+        replyError = null;
         if (!request.silent()) {
             RespWriter writer = writer(request.version3(), expectedBytes);
             reply.accept(writer);
-            server.commandCounts().answered(request, writer.writtenError(), loop().now());
+            written(writer);
         }
         backlog.keepLease();
         writeLarge();
@@ -288,8 +295,8 @@ final class RespConnection extends Connection {
     protected void encode(PendingAnswer answer, boolean last) {
         Reply reply = (Reply) answer;
         Problem problem = reply.problem();
-        if (problem != null
-                && (problem.code() == ErrorCode.UNAUTHENTICATED || problem.code() == ErrorCode.NOT_ALLOWED)) {
+        replyError = null;
+        if (problem != null && refusesSender(problem.code())) {
             server.refused(
                     problem.code() == ErrorCode.UNAUTHENTICATED ? null : login.name(),
                     login.client().address(),
@@ -313,8 +320,24 @@ final class RespConnection extends Connection {
         } else {
             writer.error(Errors.text(problem));
         }
-        server.commandCounts().answered(reply.request(), writer.writtenError(), answerNanos());
+        written(writer);
         writeLarge();
+    }
+
+    private void written(RespWriter reply) {
+        replyError = reply.writtenError();
+        encoded(reply.writtenBytes());
+    }
+
+    @Override
+    protected void countCommand(TimedRequest request, @Nullable ErrorCode error, long latencyNanos) {
+        server.commandCounts().answered(metrics(), ((Request) request).command(), replyError, latencyNanos);
+    }
+
+    @Override
+    protected RequestFacts describe(
+            TimedRequest timed, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long answerBytes) {
+        return CommandFacts.of(this, (Request) timed, answer, error, replyError, answerBytes);
     }
 
     @Override

@@ -12,6 +12,7 @@ import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.Services;
+import dev.varve.server.traffic.SlowLog;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.Questions.Topic;
 import java.nio.charset.StandardCharsets;
@@ -48,7 +49,7 @@ final class RespServer extends PortContext {
     private final InstantSource wallClock;
     private final AtomicLong connections = new AtomicLong();
     private final AtomicLong peakBytes = new AtomicLong();
-    private final CommandCounts commandCounts = new CommandCounts();
+    private final CommandCounts commandCounts;
     private final BlockingKeys blockingKeys = new BlockingKeys();
     private final BlockingKeys keysOfBlockedGroups = new BlockingKeys();
     private final RandomGenerator random;
@@ -72,7 +73,8 @@ final class RespServer extends PortContext {
         super(limits, security);
         this.loops = loops;
         this.options = all.respOptions();
-        this.configuration = new Configuration(options, scripts);
+        this.configuration = new Configuration(options, scripts, slowLog());
+        this.commandCounts = new CommandCounts(loops.metrics());
         this.firstId = all.cluster() == null ? 0 : IDS_OF_NODE * random.nextLong(1, 1_000_000);
         this.scripts = scripts;
         this.version = version;
@@ -180,6 +182,10 @@ final class RespServer extends PortContext {
 
     CommandCounts commandCounts() {
         return commandCounts;
+    }
+
+    SlowLog slowLog() {
+        return loops.network().traffic().slow();
     }
 
     BlockingKeys blockingKeys() {

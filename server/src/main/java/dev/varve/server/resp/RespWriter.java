@@ -20,10 +20,14 @@ final class RespWriter extends RespEncoder {
         this.start = out.writerIndex();
     }
 
+    int writtenBytes() {
+        return out.writerIndex() - start;
+    }
+
     /** Returns the beginning of what was written if that is an error; otherwise null. */
     @Nullable
     String writtenError() {
-        int length = out.writerIndex() - start;
+        int length = writtenBytes();
         return length == 0 || out.getByte(start) != '-'
                 ? null
                 : out.toString(start + 1, Math.min(length - 1, ERROR_BYTES_MAX), StandardCharsets.ISO_8859_1);

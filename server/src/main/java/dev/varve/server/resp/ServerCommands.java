@@ -117,7 +117,14 @@ final class ServerCommands {
                                 until,
                                 terms,
                                 this,
-                                count -> reply(Long.BYTES, out -> out.integer(Math.max(count, certain))));
+                                count -> {
+                                    // The client chose to wait.
+                                    connection
+                                            .reader()
+                                            .countFrom(
+                                                    request, connection.loop().now());
+                                    reply(Long.BYTES, out -> out.integer(Math.max(count, certain)));
+                                });
             }
         }.start(Consistency.LINEARIZABLE);
     }

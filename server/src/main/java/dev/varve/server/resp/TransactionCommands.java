@@ -92,6 +92,7 @@ final class TransactionCommands {
         if (!queue.isOpen()) {
             throw new CommandException("ERR EXEC without MULTI");
         }
+        Request whole = request.ofSize(queue.sizeBytes());
         CommandQueue.Contents contents = queue.take();
         Map<byte[], Long> watched = contents.watched();
         if (watched == null) {
@@ -108,7 +109,7 @@ final class TransactionCommands {
             Plan plan = all.plan(form);
             return plan.operations().isEmpty() ? new Plan(checks, plan.reply()) : plan;
         };
-        connection.plans().run(request, checked, watched);
+        connection.plans().run(whole, checked, watched);
     }
 
     private static List<Task> plans(RespConnection connection, CommandQueue.Contents contents) {

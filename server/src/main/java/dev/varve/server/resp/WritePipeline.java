@@ -110,6 +110,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
             write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
         }
         inFlight = true;
+        write.observedBy(connection.waits());
         connection
                 .server()
                 .keys()

@@ -11,6 +11,7 @@ import dev.varve.protocol.NodeReports;
 import dev.varve.server.metrics.LogSyncMetrics;
 import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.metrics.Protocol;
 import dev.varve.server.metrics.Totals;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +33,7 @@ class HistoryRecorderTest {
 
     private void answer(int count, OperationKind kind, @Nullable ErrorCode error, long micros) {
         for (int i = 0; i < count; i++) {
-            loops.get(i % 2).answered(kind, error, 1000 * micros, false);
+            loops.get(i % 2).answered(Protocol.HTTP, kind, error, 1000 * micros, false);
         }
     }
 

@@ -3,9 +3,12 @@ package dev.varve.server.net;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.metrics.Protocol;
+import dev.varve.server.traffic.RequestFacts;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -18,6 +21,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -88,7 +92,18 @@ class LineProtocolTest {
         private final LineIntake intake = new LineIntake(this);
 
         LineConnection(EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
-            super(loop, channel, refusal);
+            super(Protocol.HTTP, loop, channel, refusal);
+        }
+
+        @Override
+        protected void countCommand(TimedRequest request, @Nullable ErrorCode error, long latencyNanos) {}
+
+        @Override
+        protected RequestFacts describe(
+                TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long answerBytes) {
+            RequestFacts.Client client = new RequestFacts.Client(null, "", 0, "");
+            return new RequestFacts(
+                    Protocol.HTTP, "line", RequestFacts.Access.NONE, List.of(), client, 0, answerBytes, "ok", true);
         }
 
         @Override

@@ -161,6 +161,7 @@ class RespUsersTest {
             login("role"),
             login("wait 0 0"),
             entry("lastsave", new Needed(Need.MONITOR, "lastsave")),
+            entry("slowlog", new Needed(Need.MONITOR, "slowlog get")),
             login("acl whoami"),
             login("module list"),
             login("script exists 0"),

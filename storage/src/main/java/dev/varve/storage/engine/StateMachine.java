@@ -16,6 +16,7 @@ import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.WaitLog;
 import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
@@ -222,6 +223,11 @@ public final class StateMachine implements Closeable {
      */
     public void pace(long bytes) {
         pacer.pace(bytes);
+    }
+
+    /** Returns when {@link #pace} has delayed writers. */
+    public WaitLog pacingWaits() {
+        return pacer.waits();
     }
 
     /** Makes everything that has been applied visible. */

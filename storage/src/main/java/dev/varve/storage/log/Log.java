@@ -5,6 +5,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
+import dev.varve.storage.io.WaitLog;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -121,6 +122,11 @@ public final class Log implements Closeable {
 
     ReentrantLock appendLock() {
         return appendLock;
+    }
+
+    /** Returns when batches were being written and fsynced. */
+    public WaitLog diskWaits() {
+        return writer.diskWaits();
     }
 
     LogWriter writer() {

@@ -10,6 +10,7 @@ import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WaitLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -85,6 +86,7 @@ final class LogWriter {
     /** The usual size of a group that is fsynced. Guarded by the commit lock. */
     private long usualBytes;
 
+    private final WaitLog diskWaits = new WaitLog();
     private final PatientWriter patient = new PatientWriter();
     private final ArrayDeque<ByteBuffer> buffers = new ArrayDeque<>();
     private volatile @Nullable IOException failure;
@@ -387,6 +389,7 @@ final class LogWriter {
         throwIfFailed();
         if (force) {
             usualBytes += (batch.bytes - usualBytes) / USUAL_GROUPS;
+            diskWaits.begin(ticker.nanos());
         }
         try {
             for (Run run : batch.runs) {
@@ -410,7 +413,15 @@ final class LogWriter {
             }
         } catch (IOException | RuntimeException | Error e) {
             throw fail(e);
+        } finally {
+            if (force) {
+                diskWaits.end(ticker.nanos());
+            }
         }
+    }
+
+    WaitLog diskWaits() {
+        return diskWaits;
     }
 
     /** Makes a write that waits for space fail, and the log with it, since no thread will wait for it any more. */

@@ -1,6 +1,7 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WaitLog;
 import dev.varve.storage.versions.TimeLine;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -40,6 +41,7 @@ public final class WritePacer {
     private final DoubleSupplier flushDebt;
     private final DoubleSupplier mergeDebt;
     private final DoubleSupplier spaceDebt;
+    private final WaitLog waits = new WaitLog();
     private final LongAdder flushNanos = new LongAdder();
     private final LongAdder mergeNanos = new LongAdder();
     private final LongAdder spaceNanos = new LongAdder();
@@ -72,9 +74,11 @@ public final class WritePacer {
             if (nanos > 0) {
                 LongAdder reason = debt == flush ? flushNanos : debt == merge ? mergeNanos : spaceNanos;
                 reason.add(nanos);
+                long now = ticker.nanos();
                 if (debt != flush) {
-                    waitedNanos = ticker.nanos();
+                    waitedNanos = now;
                 }
+                waits.add(now, now + nanos);
                 LockSupport.parkNanos(this, nanos);
             }
         }
@@ -89,6 +93,11 @@ public final class WritePacer {
     /** True if a writer was recently delayed because merging or collection is behind. */
     public boolean waitsForMerges() {
         return ticker.nanos() - waitedNanos < WAITING_NANOS;
+    }
+
+    /** Returns when writers were delayed. */
+    public WaitLog waits() {
+        return waits;
     }
 
     /** How long writers were delayed because flushing was behind. */

@@ -85,6 +85,13 @@ class WritePacerTest {
     }
 
     @Test
+    void aDelayIsKeptToExplainSlowRequests() {
+        spaceDebt = 1;
+        pacer.pace(4 << 10);
+        assertThat(pacer.waits().during(now, now + SECOND).nanos()).isEqualTo(SECOND / 256);
+    }
+
+    @Test
     void withoutDebtNobodyWaitsAndTheReasonOfEveryWaitIsCounted() {
         pacer.pace(64 << 20);
         assertThat(pacer.flushNanos() + pacer.mergeNanos() + pacer.spaceNanos()).isZero();

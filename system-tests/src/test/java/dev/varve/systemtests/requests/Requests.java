@@ -47,6 +47,10 @@ final class Requests {
             LOGIN role
             LOGIN wait 0 1
             MONITOR lastsave
+            MONITOR slowlog get 256
+            MONITOR slowlog len
+            ADMIN slowlog reset
+            LOGIN slowlog help
             LOGIN acl whoami
             LOGIN module list
             ADMIN config resetstat

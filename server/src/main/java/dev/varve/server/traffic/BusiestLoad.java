@@ -1,0 +1,106 @@
+package dev.varve.server.traffic;
+
+import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.TopLoad;
+import dev.varve.redis.Database;
+import dev.varve.server.traffic.LoadWindow.Dimension;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** The busiest keys, prefixes, users and clients of a node. The keys are not hidden yet. Thread-safe. */
+public final class BusiestLoad {
+
+    /** Of a request with more keys, about so many are sampled. */
+    private static final int KEYS_MAX = 16;
+
+    private static final byte[] DATABASES = Database.PREFIX.getBytes(StandardCharsets.US_ASCII);
+
+    private final LongSupplier ticker;
+    private final long startNanos;
+    private final RandomGenerator random;
+    private final List<LoadWindow> windows = List.of(new LoadWindow(10), new LoadWindow(300));
+
+    BusiestLoad(LongSupplier ticker, RandomGenerator random) {
+        this.ticker = ticker;
+        this.startNanos = ticker.getAsLong();
+        this.random = random;
+    }
+
+    /** Adds a sample that stands for so many requests. */
+    synchronized void add(RequestFacts request, double weight, long nowNanos) {
+        if (request.access() == RequestFacts.Access.UNCOUNTED) {
+            return;
+        }
+        boolean writes = request.access() == RequestFacts.Access.WRITES;
+        double bytes = (double) (writes ? request.bytes() : request.answerBytes());
+        Amounts whole = Amounts.of(writes, bytes, weight);
+        long nanos = nowNanos - startNanos;
+        for (LoadWindow window : windows) {
+            window.slice(nanos).addToTotal(whole);
+        }
+        add(Dimension.CLIENT, ShownKey.of(request.client().address()), whole, nanos);
+        String user = request.client().user();
+        if (user != null) {
+            add(Dimension.USER, ShownKey.of(user), whole, nanos);
+        }
+        // Otherwise a user could test a guess of a hidden key: the count of its entry would rise.
+        if (request.allowed() && !request.keys().isEmpty()) {
+            addKeys(request.keys(), writes, bytes, weight, nanos);
+        }
+    }
+
+    /** A request counts once for each of its keys and prefixes. They share its bytes. */
+    private void addKeys(List<byte[]> keys, boolean writes, double bytes, double weight, long nanos) {
+        int step = Math.ceilDiv(keys.size(), KEYS_MAX);
+        Amounts ofKey = Amounts.of(writes, bytes / keys.size(), weight * step);
+        Map<ShownKey, Integer> prefixes = new HashMap<>();
+        for (int i = step == 1 ? 0 : random.nextInt(step); i < keys.size(); i += step) {
+            add(Dimension.KEY, ShownKey.shortened(keys.get(i)), ofKey, nanos);
+            byte[] prefix = prefix(keys.get(i));
+            if (prefix != null) {
+                prefixes.merge(ShownKey.shortened(prefix), step, Integer::sum);
+            }
+        }
+        prefixes.forEach((prefix, count) ->
+                add(Dimension.PREFIX, prefix, Amounts.of(writes, bytes * count / keys.size(), weight), nanos));
+    }
+
+    private void add(Dimension dimension, ShownKey name, Amounts amounts, long nanos) {
+        for (LoadWindow window : windows) {
+            window.slice(nanos).add(dimension, name, amounts);
+        }
+    }
+
+    /**
+     * Returns a key up to its first slash or colon; null if it has none. A separator in the first byte does not count,
+     * and neither does the prefix of a Redis database.
+     */
+    static byte @Nullable [] prefix(byte[] key) {
+        boolean inDatabase = key.length > DATABASES.length
+                && Arrays.equals(key, 0, DATABASES.length, DATABASES, 0, DATABASES.length);
+        int start = inDatabase ? behindSeparator(key, DATABASES.length) : 0;
+        int end = Math.max(start, behindSeparator(key, start + 1));
+        return end == 0 ? null : Arrays.copyOf(key, end);
+    }
+
+    /** Returns the index behind the next separator; 0 if there is none. */
+    private static int behindSeparator(byte[] key, int from) {
+        for (int i = from; i < key.length; i++) {
+            if (key[i] == '/' || key[i] == ':') {
+                return i + 1;
+            }
+        }
+        return 0;
+    }
+
+    public synchronized TopLoad report() {
+        long nanos = ticker.getAsLong() - startNanos;
+        return new TopLoad(windows.stream().map(window -> window.report(nanos)).toList());
+    }
+}

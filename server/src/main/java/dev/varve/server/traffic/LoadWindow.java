@@ -1,0 +1,112 @@
+package dev.varve.server.traffic;
+
+import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.TopLoad;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The samples of a sliding window: {@value #SLICES} complete slices of time, and the current one. Times count from the
+ * start of the server. Not thread-safe.
+ */
+final class LoadWindow {
+
+    private static final int SLICES = 5;
+
+    /** A list has so many leaders by each measure. */
+    static final int LISTED = 16;
+
+    /** What the names of a list stand for. */
+    enum Dimension {
+        KEY,
+        PREFIX,
+        USER,
+        CLIENT
+    }
+
+    /** The samples of one slice of time. */
+    static final class Slice {
+        private final long number;
+        private final Amounts total = new Amounts();
+        private final Map<Dimension, FrequentItems> sketches = new EnumMap<>(Dimension.class);
+
+        private Slice(long number) {
+            this.number = number;
+        }
+
+        void addToTotal(Amounts amounts) {
+            total.add(amounts);
+        }
+
+        void add(Dimension dimension, ShownKey name, Amounts amounts) {
+            sketches.computeIfAbsent(dimension, _ -> new FrequentItems()).add(name, amounts);
+        }
+    }
+
+    private final int seconds;
+    private final long sliceNanos;
+
+    /** The oldest is first. A slice without samples may be missing. */
+    private final Deque<Slice> slices = new ArrayDeque<>();
+
+    LoadWindow(int seconds) {
+        this.seconds = seconds;
+        this.sliceNanos = TimeUnit.SECONDS.toNanos(seconds) / SLICES;
+    }
+
+    /** Returns the slice of the present time, and drops those that have left the window. */
+    Slice slice(long nanos) {
+        long number = nanos / sliceNanos;
+        if (slices.isEmpty() || slices.getLast().number < number) {
+            slices.removeIf(slice -> slice.number < number - SLICES);
+            slices.add(new Slice(number));
+        }
+        return slices.getLast();
+    }
+
+    TopLoad.Window report(long nanos) {
+        long covered = nanos - Math.max(0, slice(nanos).number - SLICES) * sliceNanos;
+        Amounts total = new Amounts();
+        slices.forEach(slice -> total.add(slice.total));
+        return new TopLoad.Window(
+                seconds,
+                Math.max(1, TimeUnit.NANOSECONDS.toMillis(covered)),
+                total.load(),
+                leaders(Dimension.KEY),
+                leaders(Dimension.PREFIX),
+                leaders(Dimension.USER),
+                leaders(Dimension.CLIENT));
+    }
+
+    private List<TopLoad.Entry> leaders(Dimension dimension) {
+        Map<ShownKey, Amounts> sums = new HashMap<>();
+        for (Slice slice : slices) {
+            FrequentItems sketch = slice.sketches.get(dimension);
+            if (sketch != null) {
+                sketch.addTo(sums);
+            }
+        }
+        sums.values().removeIf(amounts -> !amounts.isSignificant());
+        Set<Map.Entry<ShownKey, Amounts>> leaders = new LinkedHashSet<>();
+        for (int i = 0; i < Amounts.MEASURES; i++) {
+            int measure = i;
+            sums.entrySet().stream()
+                    .filter(sum -> sum.getValue().get(measure) > 0)
+                    .sorted(Comparator.comparingDouble(sum -> -sum.getValue().get(measure)))
+                    .limit(LISTED)
+                    .forEach(leaders::add);
+        }
+        return leaders.stream()
+                .map(sum -> new TopLoad.Entry(sum.getKey(), sum.getValue().load()))
+                .sorted(Comparator.comparingLong(entry -> -entry.load().requests()))
+                .toList();
+    }
+}

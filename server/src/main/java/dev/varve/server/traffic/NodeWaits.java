@@ -1,0 +1,31 @@
+package dev.varve.server.traffic;
+
+import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Periods;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The long waits of a node within some period, whichever requests they concerned.
+ *
+ * @param disk when the log was being written and fsynced
+ * @param pacing when writes were delayed
+ * @param group null on a single server
+ */
+record NodeWaits(Periods disk, Periods pacing, @Nullable GroupWaits group) {
+
+    static final NodeWaits NONE = new NodeWaits(Periods.NONE, Periods.NONE, null);
+
+    static NodeWaits of(ServedStore served, long fromNanos, long toNanos) {
+        try {
+            var state = served.store().state();
+            return new NodeWaits(
+                    state.log().diskWaits().during(fromNanos, toNanos),
+                    state.pacingWaits().during(fromNanos, toNanos),
+                    served.groupWaits(fromNanos, toNanos));
+        } catch (StoreException e) { // The store is being replaced.
+            return NONE;
+        }
+    }
+}

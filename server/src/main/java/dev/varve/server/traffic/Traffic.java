@@ -1,0 +1,55 @@
+package dev.varve.server.traffic;
+
+import dev.varve.replication.node.ServedStore;
+import java.time.InstantSource;
+import java.util.SplittableRandom;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The slow requests and the load of a node, which all its event loops record. Thread-safe. */
+public final class Traffic {
+
+    private final SlowLog slow;
+    private final BusiestLoad busiest;
+    private final GcPauses pauses;
+
+    /** Samples need not be unpredictable. A fixed seed makes tests repeatable. */
+    private final SplittableRandom random = new SplittableRandom(1);
+
+    /** Null until the store is open. */
+    private volatile @Nullable ServedStore served;
+
+    public Traffic(LongSupplier ticker, InstantSource wallClock) {
+        this.slow = new SlowLog(wallClock);
+        this.busiest = new BusiestLoad(ticker, random.split());
+        this.pauses = new GcPauses(GcPauses::jvmMillis);
+    }
+
+    /** Explains slow requests by the waits of this store from now on. */
+    public void serve(ServedStore store) {
+        served = store;
+    }
+
+    public SlowLog slow() {
+        return slow;
+    }
+
+    public BusiestLoad busiest() {
+        return busiest;
+    }
+
+    /** Creates the part of one event loop. */
+    public synchronized LoopTraffic newLoop() {
+        return new LoopTraffic(this, new Sampler(random.split()));
+    }
+
+    GcPauses pauses() {
+        return pauses;
+    }
+
+    void addSlow(RequestFacts request, Span span, ClientWaits waits) {
+        ServedStore store = served;
+        NodeWaits node = store == null ? NodeWaits.NONE : NodeWaits.of(store, span.beganNanos(), span.endNanos());
+        slow.add(request, span, Stages.of(span, request.access(), waits, node), pauses.during(span));
+    }
+}
