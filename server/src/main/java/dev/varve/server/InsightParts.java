@@ -1,7 +1,6 @@
 package dev.varve.server;
 
 import dev.varve.protocol.HistorySeries;
-import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.insight.HistoryRecorder;
 import dev.varve.server.insight.Insight;
@@ -14,10 +13,10 @@ import dev.varve.server.net.NetworkContext;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.Questions;
+import dev.varve.service.insight.SpaceCounter;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -81,8 +80,7 @@ final class InsightParts {
                 history,
                 network.traffic().slow()::report,
                 network.traffic().busiest()::report,
-                (prefix, separator, limit, deadline) ->
-                        CompletableFuture.completedFuture(new SpaceUsage(0, 0, false, false, 0, List.of())));
+                new SpaceCounter(served, pool)::count);
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {

@@ -14,7 +14,6 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.Questions.Topic;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -35,9 +34,6 @@ public final class Insight {
 
     /** The most time that a count leaves for its answer. */
     private static final long ANSWER_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
-
-    /** The most bytes of the names in a report of usage. Keys may be long, and are not cut there. */
-    static final int USAGE_NAME_BYTES_MAX = 256 << 10;
 
     /** Counts the space under a prefix, until a deadline. Must not block. */
     @FunctionalInterface
@@ -163,32 +159,12 @@ public final class Insight {
 
     private CompletionStage<SpaceUsage> count(Counter counter, ByteBuffer question) {
         return counter.count(
-                        bytes(question), bytes(question), question.getInt(), ticker.getAsLong() + question.getLong())
-                .thenApply(Insight::bounded);
+                bytes(question), bytes(question), question.getInt(), ticker.getAsLong() + question.getLong());
     }
 
     private static byte[] bytes(ByteBuffer question) {
         byte[] bytes = new byte[Math.min(question.getInt(), question.remaining())];
         question.get(bytes);
         return bytes;
-    }
-
-    /** Omits the smallest children if their names are too long together. */
-    static SpaceUsage bounded(SpaceUsage usage) {
-        List<SpaceUsage.Child> children = usage.children();
-        int kept = 0;
-        for (long bytes = 0; kept < children.size(); kept++) {
-            bytes += children.get(kept).name().bytes().length;
-            if (bytes > USAGE_NAME_BYTES_MAX) {
-                break;
-            }
-        }
-        return new SpaceUsage(
-                usage.keys(),
-                usage.bytes(),
-                usage.estimated(),
-                usage.complete(),
-                usage.omitted() + children.size() - kept,
-                children.subList(0, kept));
     }
 }

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 final class NodeSurvey<T> {
 
-    /** The largest report of another node. The largest of this version has about half this size. */
+    /** The largest report of another node. Those of this version stay well below it. */
     static final int REPORT_BYTES_MAX = 1 << 20;
 
     private static final Logger logger = LoggerFactory.getLogger(NodeSurvey.class);

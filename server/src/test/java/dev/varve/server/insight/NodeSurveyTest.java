@@ -42,13 +42,7 @@ class NodeSurveyTest {
     }
 
     @Test
-    void usageWithLongKeysListsFewerChildren() {
-        assertThat(Insight.bounded(usage(1000, 100))).isEqualTo(usage(1000, 100));
-        for (int nameBytes : List.of(262, 65_535)) {
-            SpaceUsage bounded = Insight.bounded(usage(1000, nameBytes));
-            assertThat(bounded.children()).isNotEmpty();
-            assertThat(bounded.children().size() + bounded.omitted()).isEqualTo(1005);
-            assertThat(json(bounded)).hasSizeLessThan(NodeSurvey.REPORT_BYTES_MAX / 2);
-        }
+    void theLargestUsageFitsIntoAReport() {
+        assertThat(json(usage(1000, 263))).hasSizeLessThan(NodeSurvey.REPORT_BYTES_MAX / 2);
     }
 }
