@@ -1,15 +1,18 @@
 package dev.varve.server;
 
 import static dev.varve.server.RawClient.head;
+import static dev.varve.server.SharedServer.assertProblem;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.Durability;
-import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.net.URLEncoder;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -18,19 +21,31 @@ import java.util.Random;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Lists with folders and sizes, against a real server. The JSON in this class has ' for ". */
-class FolderRoutesTest extends SharedServer {
+class FolderRoutesTest {
 
     private static final String LINES = "Accept: application/x-ndjson\r\n";
     private static final Pattern FIRST_MEMBER = Pattern.compile("\\{'(key|prefix|next)(64)?':(?:null|'([^']*)')");
 
+    private VarveServer server;
+    private RawClient client;
+
     @BeforeEach
-    void clear() {
-        server.store().deleteRange(KeyRange.all());
+    void start(@TempDir Path directory) throws IOException {
+        server = VarveServer.start(
+                ServerOptions.builder(directory).http("127.0.0.1", 0).build());
+        client = new RawClient(server.httpAddress());
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        client.close();
+        server.close();
     }
 
     private void put(String... keys) {
@@ -174,36 +189,55 @@ class FolderRoutesTest extends SharedServer {
     }
 
     @Test
-    void aUserCanListTheReadablePartsOfARange(@TempDir Path directory) throws IOException {
-        VarveServer shared = server;
-        try (VarveServer own = VarveServer.start(
-                        ServerOptions.builder(directory).http("127.0.0.1", 0).build());
-                RawClient connection = new RawClient(own.httpAddress())) {
-            client.close();
-            server = own;
-            client = connection;
-            put("app/a/1", "app/b/1", "app/c/1", "app/key", "hidden/1", "x1", "x2/1", "y");
-            send(
-                    "PUT /v1/users/ann",
-                    "{'rights':[{'read':'app/a/'},{'write':'app/c/'},{'read':'hidden/none'},{'read':'x'}]}");
-            String secret =
-                    send("POST /v1/users/ann/secrets", "").text().replaceAll("(?s).*\"secret\":\"([^\"]+).*", "$1");
-            String ann = "Authorization: Bearer " + secret + "\r\n";
+    void neitherSizesNorFoldersReadAValue() throws IOException {
+        String value = "unreadable".repeat(100);
+        send("PUT /v1/key?key=damaged/1", value);
+        damage(value);
+        assertThat(list("sizes=true")).startsWith("{'entries':[{'key':'damaged/1','bytes':1000,");
+        assertThat(pages("delimiter=/", 9)).containsExactly("prefix damaged/");
+        assertProblem(send("GET /v1/keys?prefix=damaged/&delimiter=/", ""), 500, "corruption");
+    }
 
-            assertProblem(send("GET /v1/keys?delimiter=/", "", ann), 403, "not-allowed");
-            for (int limit = 1; limit < 5; limit++) {
-                assertThat(pages("readable_only=true&delimiter=/", limit, ann))
-                        .containsExactly("prefix app/", "key x1", "prefix x2/");
-                assertThat(pages("readable_only=true&delimiter=/&prefix=app/&reverse=true", limit, ann))
-                        .containsExactly("prefix app/c/", "prefix app/a/");
-                assertThat(pages("readable_only=true", limit, ann))
-                        .containsExactly("key app/a/1", "key app/c/1", "key x1", "key x2/1");
+    /** Changes the first byte of a value in the log. */
+    private void damage(String value) throws IOException {
+        try (DirectoryStream<Path> segments =
+                Files.newDirectoryStream(server.store().directory(), "*.log")) {
+            for (Path segment : segments) {
+                try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
+                    byte[] start = new byte[(int) Math.min(file.length(), 4 << 20)];
+                    file.readFully(start);
+                    int at = new String(start, ISO_8859_1).indexOf(value);
+                    if (at >= 0) {
+                        file.seek(at);
+                        file.write(0);
+                        return;
+                    }
+                }
             }
-            assertThat(list("readable_only=true&prefix=y", ann)).startsWith("{'entries':[],'next':null");
-            assertThat(list("readable_only=true&count_only=true", ann)).isEqualTo("{'count':4}\n");
-            assertProblem(send("GET /v1/items?key=y", "", ann), 403, "not-allowed");
-        } finally {
-            server = shared;
         }
+        throw new AssertionError("the value is not in the log");
+    }
+
+    @Test
+    void aUserCanListTheReadablePartsOfARange() throws IOException {
+        put("app/a/1", "app/b/1", "app/c/1", "app/key", "hidden/1", "x1", "x2/1", "y");
+        send(
+                "PUT /v1/users/ann",
+                "{'rights':[{'read':'app/a/'},{'write':'app/c/'},{'read':'hidden/none'},{'read':'x'}]}");
+        String secret = send("POST /v1/users/ann/secrets", "").text().replaceAll("(?s).*\"secret\":\"([^\"]+).*", "$1");
+        String ann = "Authorization: Bearer " + secret + "\r\n";
+
+        assertProblem(send("GET /v1/keys?delimiter=/", "", ann), 403, "not-allowed");
+        for (int limit = 1; limit < 5; limit++) {
+            assertThat(pages("readable_only=true&delimiter=/", limit, ann))
+                    .containsExactly("prefix app/", "key x1", "prefix x2/");
+            assertThat(pages("readable_only=true&delimiter=/&prefix=app/&reverse=true", limit, ann))
+                    .containsExactly("prefix app/c/", "prefix app/a/");
+            assertThat(pages("readable_only=true", limit, ann))
+                    .containsExactly("key app/a/1", "key app/c/1", "key x1", "key x2/1");
+        }
+        assertThat(list("readable_only=true&prefix=y", ann)).startsWith("{'entries':[],'next':null");
+        assertThat(list("readable_only=true&count_only=true", ann)).isEqualTo("{'count':4}\n");
+        assertProblem(send("GET /v1/items?key=y", "", ann), 403, "not-allowed");
     }
 }
