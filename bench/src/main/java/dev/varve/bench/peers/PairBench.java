@@ -51,6 +51,7 @@ public final class PairBench implements Callable<Integer> {
     private static final List<String> BUILDS = List.of(OTHER, THIS);
     private static final int CLIENTS = 64;
     private static final String FIRST_READ = "first read after kill -9, ms";
+    private static final String UNIT = ", µs";
     private static final String FIGURE = "time";
     private static final int SETS_BEFORE_KILL = 50_000;
 
@@ -91,6 +92,14 @@ public final class PairBench implements Callable<Integer> {
                     "How often each server runs all workloads for a second beforehand. Default: ${DEFAULT-VALUE}.")
     private int warmUps;
 
+    @Option(
+            names = "--workloads",
+            paramLabel = "NAME",
+            split = ",",
+            defaultValue = "put,get,SET,GET,INCR,SET EX",
+            description = "The workloads that are measured; the warm-up has all. Default: ${DEFAULT-VALUE}.")
+    private List<String> workloads = List.of();
+
     @Mixin
     private OutputDirectory output = new OutputDirectory();
 
@@ -125,13 +134,13 @@ public final class PairBench implements Callable<Integer> {
     }
 
     private static Row http(String title, Operation operation) {
-        return new Row(title + ", µs", (build, seconds) ->
+        return new Row(title + UNIT, (build, seconds) ->
                 (double) build.wrk().requests(new Workload(operation, CLIENTS), seconds));
     }
 
     private static Row redis(String title, RedisWorkload workload) {
         return new Row(
-                title + ", µs",
+                title + UNIT,
                 (build, seconds) -> build.load().run(workload, seconds).getOrDefault(RedisLoad.REQUESTS, Double.NaN));
     }
 
@@ -140,6 +149,7 @@ public final class PairBench implements Callable<Integer> {
         Commands.bounds("--pairs", pairs, 1, 50);
         Commands.bounds("--seconds", seconds, 1, 60);
         Commands.bounds("--warm-up", warmUps, 0, 100);
+        var _ = measured();
         if (!Files.isRegularFile(other) || !Files.isExecutable(other)) {
             throw new Failure(other + " is not a program. Give the launcher 'varve' of another build.");
         }
@@ -162,6 +172,15 @@ public final class PairBench implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    private List<Row> measured() {
+        return workloads.stream()
+                .map(name -> ROWS.stream()
+                        .filter(row -> row.title().equals(name + UNIT))
+                        .findAny()
+                        .orElseThrow(() -> new Failure("There is no workload '" + name + "'. --help lists them.")))
+                .toList();
+    }
+
     private Path program(String title) {
         return title.equals(THIS) ? output.program() : other.toAbsolutePath();
     }
@@ -176,7 +195,7 @@ public final class PairBench implements Callable<Integer> {
                 builds.add(start(processes, title));
                 warmUp(builds.getLast());
             }
-            for (Row row : ROWS) {
+            for (Row row : measured()) {
                 for (Build build : builds) {
                     double micros = row.cpuMicros(build, seconds);
                     steps.say(pair + build.title() + ", " + row.title() + ": " + Report.decimal(micros));
@@ -220,11 +239,11 @@ public final class PairBench implements Callable<Integer> {
         build.process().awaitIdle();
     }
 
-    private static List<String> markdown(Report report, Results results) {
+    private List<String> markdown(Report report, Results results) {
         List<String> lines = new ArrayList<>(report.facts());
         lines.add("");
         lines.addAll(RedisSection.head("processor time for each request", List.of(OTHER, THIS, "ratio (pairs)")));
-        ROWS.forEach(row -> lines.add(row(results, row.title())));
+        measured().forEach(row -> lines.add(row(results, row.title())));
         lines.add(row(results, FIRST_READ));
         return lines;
     }
