@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import https from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { assertAccessible, eventually, test } from '../harness/index.js';
+
+const first = (page, table) => page.getByRole('table', { name: table }).locator('tbody td').first();
+
+test.both('Load names the key that is flooded, and the user who floods it', async ({ server, open }) => {
+  const key = Buffer.concat([Buffer.from('flood/<i>\u202e'), Buffer.of(0xff)]);
+  await server.put(key, 'hot');
+  const secret = await server.addUser('flooder', [{ read: 'flood/' }]);
+  const page = await open('#/load?only=reads');
+  const stranger = await open('#/load?only=reads', { secret: await server.addUser('max', [{ monitor: true }]) });
+  const flood = () => server.redisAll(Array(1000).fill(['GET', key]), { node: server.nodes.at(-1), secret });
+
+  await eventually(async () => {
+    await flood();
+    const tables = ['Busiest keys', 'Busiest prefixes', 'Busiest users', 'Busiest clients'];
+    assert.deepEqual(await Promise.all(tables.map((table) => first(page, table).allInnerTexts())),
+      [['flood/<i>\\u{202e}\\xff'], ['flood/'], ['flooder'], ['127.0.0.1']]);
+    assert.deepEqual(await first(stranger, 'Busiest keys').allInnerTexts(), ['(hidden)']);
+  });
+  assert.doesNotMatch(await stranger.content(), /flood\//);
+  await page.getByRole('button', { name: 'Pause' }).click();
+  await assertAccessible(page);
+
+  await page.getByRole('table', { name: 'Busiest keys' }).getByRole('link', { name: 'flood/<i>' }).press('Enter');
+  await page.getByText('hot', { exact: true }).waitFor();
+});
+
+test.both('Load shows where the time of a slow request went', async ({ server, open }) => {
+  const page = await open('#/load');
+  const request = (server.ca ? https : http).request(`${server.nodes.at(-1).url}/v1/key?key=late/a`, {
+    method: 'PUT',
+    agent: false,
+    ca: server.ca,
+    auth: server.secret && `:${server.secret}`,
+    headers: { 'Content-Length': 1, Expect: '100-continue' },
+  });
+  await once(request, 'continue');
+  await sleep(300);
+  (await once(request.end('1'), 'response'))[0].resume();
+
+  await page.getByRole('link', { name: 'Newest 256' }).click();
+  await page.getByRole('table', { name: 'Slow requests' }).getByRole('row', { name: 'late/a' }).getByRole('button')
+    .press('Enter');
+  await page.getByRole('dialog').getByRole('row', { name: /reading the request.*\d/ }).waitFor();
+  await assertAccessible(page);
+  await page.keyboard.press('Escape');
+  assert.match(await page.evaluate(() => document.activeElement.closest('tr').innerText), /late\/a/);
+});

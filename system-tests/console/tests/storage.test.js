@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { assertAccessible, eventually, test } from '../harness/index.js';
+
+const names = (page) => page.getByRole('table', { name: 'Space by prefix' }).getByRole('link');
+const lists = (page, expected) => eventually(async () => assert.deepEqual(await names(page).allInnerTexts(), expected));
+
+test.both('Storage leads to the prefix that fills the disk', async ({ server, open }) => {
+  await server.putAll([
+    ['app/logs/a', Buffer.alloc(60_000)], ['app/logs/b', Buffer.alloc(20_000)], ['app/conf', Buffer.alloc(10_000)],
+    [Buffer.from('3c693e00ff2f61', 'hex'), Buffer.alloc(10_000)],
+  ]);
+  const page = await open('#/storage');
+  await lists(page, ['app/', '<i>\\x00\\xff/']);
+  const areas = await page.locator('.treemap a').evaluateAll((all) => all.map((a) => a.offsetWidth * a.offsetHeight));
+  assert.equal(Math.round(areas[0] / areas[1]), 9);
+  await page.getByRole('table', { name: 'Live and dead bytes' }).getByRole('row').nth(server.nodes.length).waitFor();
+  await assertAccessible(page);
+
+  await names(page).first().press('Enter');
+  await lists(page, ['logs/', 'conf']);
+  assert.equal(await page.evaluate(() => document.activeElement.textContent), 'app/');
+  await page.locator('.treemap a').first().click();
+  await lists(page, ['a', 'b']);
+  await page.goBack();
+  await page.goBack();
+  await names(page).filter({ hasText: '<i>' }).click();
+  await lists(page, ['a']);
+});
+
+test('Storage guesses the separator, and offers the prefixes that the user may read', async ({ server, open }) => {
+  const page = await open('#/storage');
+  await page.getByText('The store is empty').waitFor();
+  await server.putAll({ 'user:1': 'Ann', 'user:2': 'Max', 'cart:1': '' });
+  await page.getByRole('button', { name: 'Count again' }).click();
+  await lists(page, ['user:', 'cart:']);
+
+  const secret = await server.addUser('max', [{ monitor: true }, { read: 'user:' }]);
+  const limited = await open('#/storage', { secret });
+  await limited.getByText('Counting this prefix needs the right read').waitFor();
+  await limited.getByText('A scrub needs the right admin').waitFor();
+  await limited.getByRole('link', { name: 'user:' }).click();
+  await lists(limited, ['1', '2']);
+});
+
+test.both('Storage starts a scrub', async ({ server, open }) => {
+  const passes = async () => (await server.json('/v1/admin/damage')).passes;
+  const before = await passes();
+  const page = await open('#/storage');
+  await page.getByRole('button', { name: 'Scrub' }).press('Enter');
+  await page.getByRole('dialog').waitFor();
+  await page.keyboard.press('Enter');
+
+  await eventually(async () => await passes() > before);
+  await page.getByText('Last scrub').waitFor();
+  await page.getByText('No damage is known.').waitFor();
+});
+
+test.both('Storage shows what can be restored, and the command for a moment', async ({ server, open }) => {
+  const periods = [
+    { from: '2020-01-01T02:00:00Z', to: '2020-01-03T10:00:00.500Z' },
+    { from: '2020-01-05T02:00:00Z', to: '2020-01-06T02:00:00Z' },
+  ];
+  for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body: { periods } });
+  const page = await open('#/storage');
+  const restores = (time) => page.getByText(`varve restore REPOSITORY --data DIR --to ${time}`).waitFor();
+  await restores('2020-01-06T02:00:00');
+  assert.equal(await page.locator('.timeline div').count(), 2);
+
+  await page.getByLabel('Moment to restore').fill('2020-01-02T12:30:15');
+  await restores('2020-01-02T12:30:15');
+  await page.getByLabel('Moment to restore').fill('2020-01-04T00:00:01');
+  await page.getByText('This moment cannot be restored.').waitFor();
+  await restores('2020-01-03T10:00:00.500Z');
+  if (!server.secret) await assertAccessible(page);
+});
