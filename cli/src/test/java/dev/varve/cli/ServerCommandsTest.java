@@ -239,4 +239,33 @@ class ServerCommandsTest {
         assertThat(varve("export", directory.resolve("out") + "/")).isEqualTo(ExitCode.OK);
         assertThat(shell.err()).contains("\n1 of these keys expire");
     }
+
+    @Test
+    void foldersAreListedLevelByLevel() {
+        store("app/conf", "app/logs/1", "app/logs/2", "app/\033[2J\u009b/x", "city", "user:1:name", "user:1:town");
+        assertThat(varve("ls", "app/", "--folders")).as(shell.err()).isEqualTo(ExitCode.OK);
+        assertThat(shell.out()).isEqualTo("""
+                 BYTES  KEY
+                folder  app/\\x1b[2J\\x9b/
+                     1  app/conf
+                folder  app/logs/
+            """);
+        varve("ls", "--folders", "--prefix", "app/", "-o", "json");
+        assertThat(shell.out())
+                .contains(",\n{\"key\":\"app/conf\",\"bytes\":1,\"revision\":\"")
+                .endsWith(",\n{\"prefix\":\"app/logs/\"}]\n")
+                .doesNotContain("\033", "\u009b");
+        varve("ls", "user:", "--folders", "--keys-only");
+        assertThat(shell.out()).isEqualTo("user:1:\n");
+        varve("ls", "--folders", "--after", "app/", "--limit", "1", "--keys-only", "-o", "json");
+        assertThat(shell.out()).isEqualTo("[{\"key\":\"city\"}]\n");
+        varve("ls", "--folders", "--separator", ":", "--reverse", "--limit", "2", "-o", "raw");
+        assertThat(shell.out()).isEqualTo("user:\ncity\n");
+        varve("ls", "", "--folders", "--count-only");
+        assertThat(shell.out()).isEqualTo("4\n");
+        varve("ls", "--folders", "--limit", "0", "-o", "json");
+        assertThat(shell.out()).isEqualTo("[]\n");
+        assertThat(varve("ls", "a", "b", "--folders")).isEqualTo(ExitCode.USAGE);
+        assertThat(varve("ls", "--separator", ":")).isEqualTo(ExitCode.USAGE);
+    }
 }
