@@ -41,8 +41,8 @@ record NodeState(ClusterStatus.Member member, History history) {
     double figure(HistorySeries series) {
         double last = history.of(series).last();
         return switch (series) {
-            // A node that receives no entries does not know that it lacks them.
-            case LAG -> Math.max((double) member.lag(), Double.isNaN(last) ? 0 : last);
+            // Another node knows only an earlier position of this one, and overstates the lag under load.
+            case LAG -> Double.isNaN(last) ? (double) member.lag() : last;
             case READ_P99, WRITE_P99, FSYNC_P99 -> recent(series).max().orElse(Double.NaN);
             default ->
                 series.unit().equals("B") || series.unit().equals("count")

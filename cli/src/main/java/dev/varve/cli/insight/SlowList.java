@@ -90,7 +90,9 @@ final class SlowList {
         return switch (stage) {
             case "reading" -> "The clients send slowly, or the network is slow.";
             case "memory" -> "Large requests fill the memory for requests: send fewer at once, or raise --memory.";
-            case "leader" -> "The leader changed or was missing: see 'varve cluster status'.";
+            case "leader" ->
+                "There was an election, or a follower waited for the leader's answer: see the leader's slow requests,"
+                        + " and the fsync times in 'varve top'.";
             case "key" -> "Many clients write one key: 'varve top' names the busiest keys and users.";
             case "disk" -> "'varve top' shows the fsync time of each node.";
             case "replicas" -> "'varve top' shows the fsync time and the lag of each node.";

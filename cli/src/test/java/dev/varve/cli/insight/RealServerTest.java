@@ -31,6 +31,7 @@ class RealServerTest {
     static void start() {
         server = VarveServer.start(ServerOptions.builder(data)
                 .http("127.0.0.1", 0)
+                .nodeId("node1")
                 .insight(new InsightOptions(Duration.ZERO, false))
                 .build());
         try (VarveClient client = VarveClient.connect(url())) {

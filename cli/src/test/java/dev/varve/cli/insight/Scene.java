@@ -67,7 +67,7 @@ final class Scene {
     private ClusterStatus.Member member(int node) {
         String role = (node == 1 ? "leader" : "follower") + suffix;
         return new ClusterStatus.Member(
-                name(node), null, role, true, false, true, 0, 0, node == nodes ? 4_200 : 0, null, null, null);
+                name(node), null, role, true, false, true, 0, 0, node == nodes ? 4_500 : 300, null, null, null);
     }
 
     private <T> NodeReports<T> reports(IntFunction<T> report) {
@@ -86,6 +86,7 @@ final class Scene {
                         series(HistorySeries.REQUESTS, 1_500),
                         series(HistorySeries.ERRORS, errors),
                         series(HistorySeries.FSYNC_P50, node == nodes ? 0.085 : 0.0009),
+                        series(HistorySeries.LAG, node == nodes ? 4_200 : 0),
                         series(HistorySeries.WRITE_P99, 0.0042),
                         series(HistorySeries.FREE_BYTES, 120.0 * (1 << 30))));
     }

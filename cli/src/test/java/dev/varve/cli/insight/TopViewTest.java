@@ -51,7 +51,7 @@ class TopViewTest {
         scene.missing = List.of(new NodeReports.Missing("n3", NodeReports.Missing.OLDER));
         assertThat(screen(VIEW))
                 .contains("The node n3 runs an older version")
-                .containsPattern("n3 +follower +- +- +4,200 +- ");
+                .containsPattern("n3 +follower +- +- +4,500 +- ");
     }
 
     @Test
