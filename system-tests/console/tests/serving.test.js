@@ -49,7 +49,10 @@ async function startProxy(target) {
 
 test('the console works behind a proxy on plain HTTP, under a path', async ({ server, open, atEnd }) => {
   const proxy = await startProxy(server.url);
-  atEnd(() => proxy.close().closeAllConnections());
+  atEnd(() => {
+    proxy.close();
+    proxy.closeAllConnections();
+  });
   const url = `http://${REMOTE_NAME}:${proxy.address().port}/varve`;
   const page = await open('', { node: { url } });
   const missing = [];
