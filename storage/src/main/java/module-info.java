@@ -38,6 +38,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.server,
             dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.compaction to
@@ -77,6 +78,7 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.server,
             dev.varve.service,
             dev.varve.testkit;
 }
