@@ -65,11 +65,11 @@ test.cluster('Cluster adds a learner, promotes it, and removes it', async ({ ser
 
   await page.getByRole('button', { name: 'Promote: n4' }).press('Enter');
   await confirm(page, 'Promote');
-  await page.getByText('4, of which').waitFor();
+  await page.getByText('of 4 reachable').waitFor();
 
   await page.getByRole('button', { name: 'Remove: n4' }).press('Enter');
   await page.getByText('3 voters will remain').waitFor();
   await confirm(page, 'Remove');
-  await page.getByText('3, of which').waitFor();
+  await page.getByText('of 3 reachable').waitFor();
   await eventually(async () => !(await server.json('/v1/cluster')).members.some((m) => m.id === 'n4' && m.voter));
 });

@@ -43,13 +43,13 @@ export function chart(title, format, signal, least) {
       plot?.destroy();
       plot = new uPlot({
         ...dimensions(),
-        padding: [8, 14, 0, 0],
+        padding: [8, 24, 0, 0],
         legend: { show: false },
         cursor: { y: false, drag: { x: false }, sync: { key: 'time' }, points: { show: false } },
         scales: { y: { range: (_, low, high) => [0, Math.max(least, high * 1.1)] } },
         axes: [
-          { ...axis, size: 22, space: 50, grid: { show: false },
-            values: (_, ticks) => ticks.map((t) => dateTime(t * 1000).slice(11, 16)) },
+          { ...axis, size: 22, space: 64, grid: { show: false },
+            values: (_, ticks) => ticks.map((t) => dateTime(t * 1000).slice(11, ticks[1] - ticks[0] < 60 ? 19 : 16)) },
           { ...axis, size: 62, space: 22, grid: { stroke: color('--line'), width: 1 },
             ...(format === size && { incrs: Array.from({ length: 50 }, (_, i) => 2 ** i) }),
             values: (_, ticks) => ticks.map(format) }],

@@ -36,7 +36,10 @@ export class History {
       .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
     // Sums are complete only up to the time that all nodes have reached, unless one of them is far behind.
     const end = ends.length ? Math.max(Math.min(...ends), Math.max(...ends) - 2 * step) : Date.now() / 1000;
-    this.times = Array.from({ length }, (_, i) => end - (length - 1 - i) * step);
+    // The first values of a new server should not be squeezed into a corner.
+    const start = Math.min(...[...this.nodes.values()].flatMap((samples) => [...samples.keys()]));
+    const shown = Math.min(length, Math.max(30, (end - start) / step + 1));
+    this.times = Array.from({ length: shown }, (_, i) => end - (shown - 1 - i) * step);
     // A node that is back may have values from before `after`.
     this.#after = ends.length && (!after || this.#answered === answered) ? Math.min(...ends) : undefined;
     this.#answered = answered;

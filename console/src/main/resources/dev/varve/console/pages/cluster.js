@@ -64,7 +64,7 @@ export function show(view) {
         `${title}: accepted.`),
     }, submit);
     return h('div', 'row',
-      m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
+      c.leader && m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
         'Writes wait for a moment during the election.', change('transfer-leadership', { to: id }, ['transfer', id])),
       m.learner && offer('Promote', `Promote ${id}`, 'The learner then votes, and counts in the majority.',
         change(`members/${encodeURIComponent(id)}/promote`, {}, ['promote', id])),
@@ -94,12 +94,12 @@ export function show(view) {
     const c = cluster;
     if (!c) return;
     const voters = c.members.filter((m) => m.voter);
-    const spare = voters.filter((m) => m.reachable).length - (voters.length >> 1) - 1;
+    const running = voters.filter((m) => m.reachable).length;
     const general = found?.findings.filter((f) => !f.node && tone(f)) ?? [];
     render(view.tools, c.cluster && may('admin') && button('Add a node', add, 'primary'));
-    render(picture, c.cluster && !c.leader && note('bad', 'The cluster has no leader.'),
+    render(picture, c.cluster && !c.leader && !general.length && note('bad', 'The cluster has no leader.'),
       h('div', 'card', facts([['Cluster', c.cluster ?? 'none'],
-        !!c.cluster && ['Voters', `${voters.length}, of which ${spare > 0 ? spare : 'no more'} may fail`],
+        !!c.cluster && ['Voters', `${running} of ${voters.length} reachable, ${(voters.length >> 1) + 1} needed`],
         !!c.cluster && ['Term', count(c.term)], ['Level', `${c.level}, needs version ${c.oldestVersion}`]]),
       findings(general)),
       h('ul', { class: c.leader ? 'nodes led' : 'nodes', 'aria-label': 'Nodes' },

@@ -119,13 +119,13 @@ export function show(view) {
     const rows = chosen(slow.nodes).flatMap(({ node, requests }) => requests.map((r) => ({ ...r, node })))
       .sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, limit());
     const longest = Math.max(...rows.map((r) => r.micros));
-    const many = slow.nodes.length > 1;
     render(late, card('Slow requests', view.tabs('slow', [['', 'Newest 20'], ['all', 'Newest 256']]),
       rows.length ? table('Slow requests', [
         ['Ended', (r) => dateTime(r.time).slice(Date.now() - Date.parse(r.time) > 432e5 ? 0 : 11), 'time wide'],
         ['Request', (r) => [r.operation, ' ', named(r, 'key', 'key'), ' ',
           r.outcome !== 'ok' && badge('warn', r.outcome)]],
-        ['Sender', (r) => [r.user, ' ', h('small', null, r.client, many && ` → ${r.node}`)], 'wide'],
+        ['Sender', (r) => [r.user, ' ', h('small', null, r.client)], 'wide'],
+        ['Node', (r) => r.node],
         ['Where the time went', (r) => stages(r, longest), 'share'],
         ['Duration', (r) => h('button', { class: 'link', onclick: () => details(r) }, amount(micros(r.micros))), 'num'],
       ], rows, (r) => `${r.node} ${r.id} ${r.time}`) : empty(thresholdMicros < 0

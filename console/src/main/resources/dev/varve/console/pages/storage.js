@@ -26,7 +26,7 @@ function disks(history) {
       ['Node', (r) => [r.node, bar([Number(r.live) / most, 0], [Number(r.dead) / most, 4])], 'name'],
       ['Live', (r) => known(r.live, size), 'num'], ['Dead', (r) => known(r.dead, size), 'num'],
       ['Free disk', (r) => known(r.free, size), 'num']], rows, (r) => r.node),
-    h('small', null, 'Dead bytes are old values and the log. The server reclaims them by itself.'));
+    h('small', null, 'Dead bytes are the files minus the live data. The server reclaims them by itself.'));
 }
 
 /** @param {import('../lib/view.js').View} view */
