@@ -1,8 +1,14 @@
 // A line chart over time. Its legend has the values under the pointer, or else the newest ones.
 import uPlot from '../uplot/uPlot.js';
 import { h, render } from './dom.js';
-import { dateTime, size } from './format.js';
+import { count, dateTime, size } from './format.js';
 /** @import { Line } from './answers.js' */
+
+/** Distances of ticks that these formats show without rounding. */
+const STEPS = new Map([
+  [size, Array.from({ length: 50 }, (_, i) => 2 ** i)],
+  [count, Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((n) => n * 10 ** i)).flat()],
+]);
 
 /** @param {string} name */
 const color = (name) => () => getComputedStyle(document.body).getPropertyValue(name);
@@ -51,7 +57,7 @@ export function chart(title, format, signal, least) {
           { ...axis, size: 22, space: 64, grid: { show: false },
             values: (_, ticks) => ticks.map((t) => dateTime(t * 1000).slice(11, ticks[1] - ticks[0] < 60 ? 19 : 16)) },
           { ...axis, size: 62, space: 22, grid: { stroke: color('--line'), width: 1 },
-            ...(format === size && { incrs: Array.from({ length: 50 }, (_, i) => 2 ** i) }),
+            ...(STEPS.has(format) && { incrs: STEPS.get(format) }),
             values: (_, ticks) => ticks.map(format) }],
         series: [{}, ...lines.map((line, s) => ({
           stroke: color(`--c${line.color % 5}`), width: 1.5, dash: line.dashed ? [3, 3] : [],
