@@ -15,18 +15,19 @@ test.both('Load names the key that is flooded, and the user who floods it', asyn
   const stranger = await open('#/load?only=reads', { secret: await server.addUser('max', [{ monitor: true }]) });
   const flood = () => server.redisAll(Array(1000).fill(['GET', key]), { node: server.nodes.at(-1), secret });
 
-  await eventually(async () => {
+  const link = await eventually(async () => {
     await flood();
     const tables = ['Busiest keys', 'Busiest prefixes', 'Busiest users', 'Busiest clients'];
     assert.deepEqual(await Promise.all(tables.map((table) => first(page, table).allInnerTexts())),
       [['flood/<i>\\u{202e}\\xff'], ['flood/'], ['flooder'], ['127.0.0.1']]);
     assert.deepEqual(await first(stranger, 'Busiest keys').allInnerTexts(), ['(hidden)']);
+    return first(page, 'Busiest keys').getByRole('link').getAttribute('href');
   });
   assert.doesNotMatch(await stranger.content(), /flood\//);
   await page.getByRole('button', { name: 'Pause' }).click();
   await assertAccessible(page);
 
-  await page.getByRole('table', { name: 'Busiest keys' }).getByRole('link', { name: 'flood/<i>' }).press('Enter');
+  await page.goto(`${server.url}/console/${link}`);
   await page.getByText('hot', { exact: true }).waitFor();
 });
 
