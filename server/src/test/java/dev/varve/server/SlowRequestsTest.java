@@ -106,6 +106,8 @@ class SlowRequestsTest {
         assertThat(written.user()).isEqualTo("anonymous");
         assertThat(written.client()).matches("127\\.0\\.0\\.1:[1-9]\\d+");
         assertThat(written.requestBytes()).isEqualTo("app/a".length() + "secret-value".length());
+        assertThat(entry("set").requestBytes()).isEqualTo("b".length() + "secret-value".length());
+        assertThat(entry("exec").requestBytes()).isEqualTo("c".length());
         assertThat(entry("ping").answerBytes()).isEqualTo("+PONG\r\n".length());
         assertThat(http.exchange(head("GET /v1/admin/slow")).text())
                 .contains("app/a")
@@ -243,6 +245,36 @@ class SlowRequestsTest {
         assertThat(slow()).isEmpty();
     }
 
+    @Test
+    void theTryOfABlockingCommandCounts() throws IOException {
+        RawClient redis = redis();
+        call(redis, "RPUSH list a", ":1");
+        files.closeGate();
+        redis.send("BLPOP list 0\r\n");
+        files.awaitHeld();
+        advance(200);
+        files.openGate();
+        expect(redis, "*2");
+
+        assertThat(slow()).containsExactly("blpop list ok: disk 200");
+    }
+
+    @Test
+    void aBodyThatNeverArrivesIsReading() throws IOException {
+        RawClient http = http();
+        RawClient redis = redis();
+        http.send(head("PUT /put?key=a", "Content-Length: 9\r\n", "Expect: 100-continue\r\n"))
+                .line();
+        http.line();
+        redis.send("PING\r\n*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1000000\r\n1");
+        expect(redis, "+PONG");
+        advance(40_000);
+        assertThat(http.answer().status()).isEqualTo(408);
+        assertThat(redis.line()).startsWith("-");
+
+        assertThat(slow()).hasSize(2).allMatch(line -> line.endsWith(": reading 40000"));
+    }
+
     // ---- SLOWLOG ----
 
     @Test
@@ -269,6 +301,8 @@ class SlowRequestsTest {
         call(redis, "SLOWLOG GET 0", "*0");
         call(redis, "SLOWLOG GET -2", "-ERR count should be greater than or equal to -1");
         assertThat(reply(redis, "SLOWLOG GET 1 2")).startsWith("-ERR unknown subcommand or wrong number of arguments");
+        redis.send("SET a 1\r\nSLOWLOG GET 0\r\nSLOWLOG GET 0\r\nMULTI\r\nSLOWLOG GET 0\r\nEXEC\r\nPING\r\n");
+        expect(redis, "+OK", "*0", "*0", "+OK", "+QUEUED", "*1", "*0", "+PONG");
         assertThat(reply(redis, "SLOWLOG HELP")).contains("RESET");
         call(redis, "SLOWLOG RESET", "+OK");
         call(redis, "SLOWLOG GET", "*0");

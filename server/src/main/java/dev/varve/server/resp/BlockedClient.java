@@ -143,7 +143,7 @@ final class BlockedClient implements Waiter {
             connection.answerProblem(answeredByTry(), problem);
         } else if (!isNil(reply)) {
             end();
-            connection.send(answeredByTry(), reply.length, out -> out.encoded(reply));
+            connection.send(withKey(answeredByTry()), reply.length, out -> out.encoded(reply));
         } else if (ifEmpty != null) {
             ifEmpty.run();
         } else if (!hangsUp()) {
@@ -234,7 +234,7 @@ final class BlockedClient implements Waiter {
     private void reply(Consumer<RespWriter> reply) {
         if (!ended) {
             end();
-            connection.send(answered(), REPLY_BYTES, reply);
+            connection.send(withKey(answered()), REPLY_BYTES, reply);
         }
     }
 
@@ -251,6 +251,12 @@ final class BlockedClient implements Waiter {
         Request answered = request.startedAt(now);
         connection.reader().countFrom(answered, now);
         return answered;
+    }
+
+    /** Names the first key, for the load and the log of slow requests. */
+    private Request withKey(Request answered) {
+        int[] keys = command.keys().indexes(demand.arguments());
+        return keys.length == 0 ? answered : answered.ofKey(demand.arguments().bytes(keys[0]));
     }
 
     /** The try that gives the reply can be slow, like any other command. */

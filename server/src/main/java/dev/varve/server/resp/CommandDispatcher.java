@@ -39,7 +39,7 @@ final class CommandDispatcher {
                 command == null ? OperationKind.OTHER : command.kind(),
                 command == null ? "" : command.name(),
                 command == null ? null : command.onlyKey(arguments),
-                decoder.bytes(),
+                arguments.sizeBytes(),
                 session.replies() != Session.Replies.ALL && !ConnectionCommands.wantsReplies(arguments));
         connection.reader().handles(request);
         session.begins(request);

@@ -91,11 +91,16 @@ final class CommandQueue {
             long bytes = arguments.sizeBytes();
             grow(
                     bytes + SizeLimits.CHANGE_BYTES,
-                    bytes
-                            + (long) arguments.size() * CommandDecoder.OBJECT_BYTES
-                            + (command.describesServer() ? DESCRIPTION_BYTES : 0));
+                    bytes + (long) arguments.size() * CommandDecoder.OBJECT_BYTES + replyBytes(command));
             queued.add(new Queued(command, arguments));
         }
+    }
+
+    private static long replyBytes(RespCommand command) {
+        if (command.name().equals("slowlog")) {
+            return SlowLogCommand.REPLY_BYTES_MAX;
+        }
+        return command.describesServer() ? DESCRIPTION_BYTES : 0;
     }
 
     /**
@@ -169,11 +174,6 @@ final class CommandQueue {
             throw new CommandException(CommandException.ABORTED + reason);
         }
         return contents;
-    }
-
-    /** The size of the queued commands and the watched keys, as it counts against the limit of a write. */
-    long sizeBytes() {
-        return sizeBytes;
     }
 
     /** Ends the transaction and forgets the watched keys. */

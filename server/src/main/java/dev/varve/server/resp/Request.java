@@ -47,6 +47,11 @@ record Request(
         return new Request(this, startNanos, otherDeadlineNanos, version3);
     }
 
+    /** Returns a copy that names a key, which stands for all its keys. */
+    Request ofKey(byte[] first) {
+        return new Request(kind, command, first, sizeBytes, startNanos, deadlineNanos, version3, silent);
+    }
+
     /** Returns a copy with another size. */
     Request ofSize(long bytes) {
         return new Request(kind, command, key, bytes, startNanos, deadlineNanos, version3, silent);

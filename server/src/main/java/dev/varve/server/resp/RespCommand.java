@@ -206,7 +206,7 @@ record RespCommand(
     /** Returns whether the reply is far longer than the command, although it has nothing of the store. */
     boolean describesServer() {
         return switch (name) {
-            case "command", "info", "config", "client", "slowlog" -> true;
+            case "command", "info", "config", "client" -> true;
             default -> false;
         };
     }

@@ -18,6 +18,9 @@ import java.util.Locale;
 /** {@code SLOWLOG}: the slow requests of this node, of both protocols. Only the first key stands for the arguments. */
 final class SlowLogCommand {
 
+    /** An entry has a key of 256 bytes, a client's name of 128, and short fields. */
+    static final int REPLY_BYTES_MAX = SlowLog.CAPACITY * 640;
+
     private static final int COUNT_DEFAULT = 10;
     private static final byte[] HIDDEN = "(hidden)".getBytes(StandardCharsets.US_ASCII);
 
@@ -55,6 +58,7 @@ final class SlowLogCommand {
             return Plan.reply(out -> out.integer(size));
         }
         List<SlowLog.Logged> newest = log.newest(count(arguments));
+        connection.awaitAnswers(); // Otherwise many long replies could queue up behind a slow write.
         return Plan.reply(out -> {
             out.array(newest.size());
             newest.forEach(logged -> write(out, logged.entry().shownIf(caller::mayReadUnder), logged.clientName()));

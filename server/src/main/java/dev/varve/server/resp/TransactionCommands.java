@@ -92,7 +92,6 @@ final class TransactionCommands {
         if (!queue.isOpen()) {
             throw new CommandException("ERR EXEC without MULTI");
         }
-        Request whole = request.ofSize(queue.sizeBytes());
         CommandQueue.Contents contents = queue.take();
         Map<byte[], Long> watched = contents.watched();
         if (watched == null) {
@@ -109,7 +108,11 @@ final class TransactionCommands {
             Plan plan = all.plan(form);
             return plan.operations().isEmpty() ? new Plan(checks, plan.reply()) : plan;
         };
-        connection.plans().run(whole, checked, watched);
+        long bytes = 0;
+        for (int i = 0; i < contents.commands().size(); i++) {
+            bytes += contents.commands().get(i).arguments().sizeBytes();
+        }
+        connection.plans().run(request.ofSize(bytes), checked, watched);
     }
 
     private static List<Task> plans(RespConnection connection, CommandQueue.Contents contents) {

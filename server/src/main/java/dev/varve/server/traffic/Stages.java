@@ -3,6 +3,7 @@ package dev.varve.server.traffic;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SlowStage;
 import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.node.NodeWaits;
 import dev.varve.server.traffic.ClientWaits.Kind;
 import dev.varve.server.traffic.ClientWaits.Mark;
 import dev.varve.server.traffic.RequestFacts.Access;

@@ -1,5 +1,6 @@
 package dev.varve.server.traffic;
 
+import dev.varve.replication.node.NodeWaits;
 import dev.varve.replication.node.ServedStore;
 import java.time.InstantSource;
 import java.util.SplittableRandom;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.SlowRequests;
 import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.node.NodeWaits;
 import dev.varve.server.metrics.Protocol;
 import dev.varve.server.traffic.RequestFacts.Access;
 import dev.varve.storage.io.Periods;

@@ -1,8 +1,8 @@
-package dev.varve.server.traffic;
+package dev.varve.replication.node;
 
 import dev.varve.replication.group.GroupWaits;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.io.Periods;
 import org.jspecify.annotations.Nullable;
 
@@ -13,13 +13,15 @@ import org.jspecify.annotations.Nullable;
  * @param pacing when writes were delayed
  * @param group null on a single server
  */
-record NodeWaits(Periods disk, Periods pacing, @Nullable GroupWaits group) {
+public record NodeWaits(
+        Periods disk, Periods pacing, @Nullable GroupWaits group) {
 
-    static final NodeWaits NONE = new NodeWaits(Periods.NONE, Periods.NONE, null);
+    public static final NodeWaits NONE = new NodeWaits(Periods.NONE, Periods.NONE, null);
 
-    static NodeWaits of(ServedStore served, long fromNanos, long toNanos) {
+    /** Returns the waits between two times of the ticker. Never waits for the disk. */
+    public static NodeWaits of(ServedStore served, long fromNanos, long toNanos) {
         try {
-            var state = served.store().state();
+            StateMachine state = served.store().state();
             return new NodeWaits(
                     state.log().diskWaits().during(fromNanos, toNanos),
                     state.pacingWaits().during(fromNanos, toNanos),
