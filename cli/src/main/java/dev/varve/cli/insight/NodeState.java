@@ -37,16 +37,15 @@ record NodeState(ClusterStatus.Member member, History history) {
         return !member.reachable() ? "down" : member.learner() ? "learner" : member.role();
     }
 
-    /** Returns the worst value of a p99, the newest of a size or count, and the mean of any other series. */
+    /** Returns the worst value of a p99 or the lag, the newest of a size or count, and otherwise the mean. */
     double figure(HistorySeries series) {
-        double last = history.of(series).last();
         return switch (series) {
             // Another node knows only an earlier position of this one, and overstates the lag under load.
-            case LAG -> Double.isNaN(last) ? (double) member.lag() : last;
+            case LAG -> recent(series).max().orElse((double) member.lag());
             case READ_P99, WRITE_P99, FSYNC_P99 -> recent(series).max().orElse(Double.NaN);
             default ->
                 series.unit().equals("B") || series.unit().equals("count")
-                        ? last
+                        ? history.of(series).last()
                         : recent(series).average().orElse(Double.NaN);
         };
     }

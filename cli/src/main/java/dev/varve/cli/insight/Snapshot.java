@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * All that {@code varve top} shows of one moment.
  *
- * @param time when the reports arrived
+ * @param time when the reports were requested
  */
 record Snapshot(
         Instant time,

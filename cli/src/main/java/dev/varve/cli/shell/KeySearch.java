@@ -39,6 +39,7 @@ final class KeySearch implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofMillis(700);
 
     private final Map<String, String> environment;
+    private final Duration patience;
 
     /** Has the secret that the environment had when it was made. Guarded by this, like the secret. */
     private VarveClient client;
@@ -55,7 +56,13 @@ final class KeySearch implements AutoCloseable {
      * @throws Usage if the environment is wrong
      */
     KeySearch(Map<String, String> environment) {
+        this(environment, PATIENCE);
+    }
+
+    /** @param patience how long a search may take */
+    KeySearch(Map<String, String> environment, Duration patience) {
         this.environment = environment;
+        this.patience = patience;
         this.secret = secret();
         this.client = connect();
     }
@@ -110,10 +117,6 @@ final class KeySearch implements AutoCloseable {
      * @param typed the beginning of a key as text, also where keys are written in another encoding
      */
     List<Proposal> find(String typed, KeyEncoding encoding) {
-        return find(typed, encoding, PATIENCE);
-    }
-
-    List<Proposal> find(String typed, KeyEncoding encoding, Duration patience) {
         FutureTask<List<Proposal>> search = new FutureTask<>(() -> ask(typed, encoding));
         Thread.ofVirtual().name("varve-complete").start(search);
         try {

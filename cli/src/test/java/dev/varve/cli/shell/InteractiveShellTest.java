@@ -74,7 +74,7 @@ class InteractiveShellTest {
                 true,
                 () -> null);
         shell = Executors.newVirtualThreadPerTaskExecutor().submit(() -> {
-            try (KeySearch keys = new KeySearch(environment)) {
+            try (KeySearch keys = new KeySearch(environment, PATIENCE)) {
                 return new InteractiveShell(Main.PROGRAM, console, environment).run(terminal, keys);
             }
         });

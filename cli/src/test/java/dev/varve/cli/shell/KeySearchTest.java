@@ -19,9 +19,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 class KeySearchTest {
 
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
     /** Returns the proposals, each key with the blank that the shell adds after it. */
     private static List<String> find(KeySearch keys, String typed) {
-        return keys.find(typed, KeyEncoding.UTF8, Duration.ofMinutes(1)).stream()
+        return keys.find(typed, KeyEncoding.UTF8).stream()
                 .map(key -> key.text() + (key.folder() ? "" : " "))
                 .toList();
     }
@@ -41,7 +43,7 @@ class KeySearchTest {
             try (VarveClient client = VarveClient.connect(url)) {
                 client.write(batch);
             }
-            try (KeySearch keys = new KeySearch(Map.of("VARVE_URL", url))) {
+            try (KeySearch keys = new KeySearch(Map.of("VARVE_URL", url), PATIENCE)) {
                 assertThat(find(keys, "")).containsExactly("app/", "city ", "user:", "zoo ");
                 assertThat(find(keys, "app/")).containsExactly("app/conf ", "app/logs/");
                 assertThat(find(keys, "user:100")).containsExactly("user:100:");
@@ -54,7 +56,7 @@ class KeySearchTest {
             Shell shell = new Shell();
             shell.run("user", "add", "app", "--read", "app/logs/", "--url", url, "--data", data.toString());
             try (KeySearch keys = new KeySearch(
-                    Map.of("VARVE_URL", url, "VARVE_SECRET", shell.out().strip()))) {
+                    Map.of("VARVE_URL", url, "VARVE_SECRET", shell.out().strip()), PATIENCE)) {
                 assertThat(find(keys, "")).containsExactly("app/");
                 assertThat(find(keys, "app/")).containsExactly("app/logs/");
             }
