@@ -270,6 +270,14 @@ class ContractTest extends SharedServer {
         assertThat(get("/read?key=site" + status).status()).isEqualTo(status == 200 ? 200 : 404);
     }
 
+    /** Android's WebView adds this header to every request of any page, with the name of its app. */
+    @Test
+    void aHeaderThatTheBrowserAddsDoesNotExcuseAnotherSite() throws IOException {
+        String headers = "Origin: http://evil.example\r\nX-Requested-With: com.example.app\r\n";
+        assertProblem(client.exchange(head("POST /v1/increment?key=forged", headers)), 403, "cross-site");
+        assertThat(get("/read?key=forged").status()).isEqualTo(404);
+    }
+
     @ParameterizedTest
     @CsvSource({
         "GET, /put?key=a, 'PUT, OPTIONS'",

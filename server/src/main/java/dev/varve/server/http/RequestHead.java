@@ -250,8 +250,9 @@ record RequestHead(
      * Returns whether a browser sent the request for a page of another site. Before a PUT or DELETE for such a page, a
      * browser sends a preflight request, which this server refuses. Before a plain POST it sends none. Browsers send
      * {@code Sec-Fetch-Site} only to servers on the same machine or behind TLS; for other servers {@code Origin}
-     * decides. A proxy may have changed {@code Host}, so {@code X-Requested-With} overrules {@code Origin}: a page of
-     * another site cannot send that header without a preflight request.
+     * decides. A proxy may have changed {@code Host}, so {@code X-Requested-With: varve} overrules {@code Origin}: a
+     * page of another site cannot send it without a preflight request. The value matters, because Android's WebView
+     * adds this header to all requests, with the name of its app.
      */
     private static boolean isFromOtherSite(HttpHeaders headers) {
         String site = headers.get(FETCH_SITE);
@@ -260,7 +261,7 @@ record RequestHead(
         }
         String origin = headers.get(HttpHeaderNames.ORIGIN);
         return origin != null
-                && !headers.contains(REQUESTED_WITH)
+                && !"varve".equals(headers.get(REQUESTED_WITH))
                 && !origin.substring(origin.indexOf("://") + 1)
                         .equalsIgnoreCase("//" + headers.get(HttpHeaderNames.HOST));
     }
