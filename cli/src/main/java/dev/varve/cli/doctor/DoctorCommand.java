@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Printable;
 import dev.varve.protocol.FindingsReport;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -62,7 +63,7 @@ public final class DoctorCommand implements Callable<Integer> {
         FindingsReport report = check();
         List<String> lines = switch (output.format()) {
             case TABLE -> ReportText.lines(report);
-            case JSON -> List.of(report.toJson().strip());
+            case JSON -> List.of(Printable.json(report.toJson().strip()));
             case RAW -> ReportText.raw(report);
         };
         for (String line : lines) {

@@ -117,10 +117,11 @@ class DoctorCommandTest {
                  {"id":"n2","role":"follower","voter":true,"reachable":true,"commitIndex":8,"appliedIndex":8,"lag":0,
                   "version":"0.2.0"},
                  {"id":"n3","role":"leader","voter":true,"commitIndex":8,"appliedIndex":8,"lag":0,
-                  "trouble":"\\u001b[2J"}]}
+                  "trouble":"\\u001b[2J\\u009b2J"}]}
                 """;
             assertThat(problems("--url", stopped.url() + "," + older.url()))
                     .containsExactly("unreachable", "no-leader", "silent-node", "different-versions");
+            assertThat(shell.out()).contains("\\u009b2J").doesNotContain("\u009b");
             shell.run("doctor", "--url", older.url());
             assertThat(shell.out()).contains("its version is older", "\\x1b[2J").doesNotContain("\u001b");
         }
