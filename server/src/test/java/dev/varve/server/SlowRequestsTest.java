@@ -308,6 +308,23 @@ class SlowRequestsTest {
         call(redis, "SLOWLOG GET", "*0");
     }
 
+    @Test
+    void aTransactionReservesMemoryForTheWholeSlowlog() throws IOException {
+        RawClient redis = redis();
+        call(redis, "CLIENT SETNAME " + "n".repeat(200), "+OK");
+        call(redis, "CONFIG SET slowlog-log-slower-than 0", "+OK");
+        for (int i = 0; i < 250; i++) {
+            call(redis, "GET " + "k".repeat(300), "$-1");
+        }
+        call(redis, "CONFIG SET slowlog-log-slower-than -1", "+OK");
+        int replyBytes = reply(redis, "SLOWLOG GET -1").length();
+
+        call(redis, "MULTI", "+OK");
+        call(redis, "SLOWLOG GET -1", "+QUEUED");
+        call(redis, "SLOWLOG GET -1", "+QUEUED");
+        assertThat(ports.loops().network().memory().usedBytes()).isGreaterThan(2L * replyBytes);
+    }
+
     private static String logged(int id, String arguments, String name) {
         return " \\*6 :" + id + " :\\d{10} :0 " + arguments + " 127\\.0\\.0\\.1:\\d+ " + name;
     }

@@ -46,7 +46,8 @@ final class RequestRecorder {
             TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
         Span span = span(request, answer, now);
         if (stalled && unsent == null) {
-            unsent = new Unsent(connection.describe(request, answer, error, bytes), span);
+            unsent = new Unsent(
+                    connection.describe(request, answer, error, bytes).forLog(), span);
         } else {
             logIfSlow(() -> connection.describe(request, answer, error, bytes), span);
         }

@@ -1,6 +1,8 @@
 package dev.varve.server.traffic;
 
+import dev.varve.protocol.ShownKey;
 import dev.varve.server.metrics.Protocol;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +43,18 @@ public record RequestFacts(
      * @param name what a Redis client calls itself; empty if nothing
      */
     public record Client(@Nullable String user, String address, int port, String name) {}
+
+    /**
+     * Returns these facts with only the start of the first key, which is all that the slow log shows. They can then be
+     * kept after the request has released its memory.
+     */
+    public RequestFacts forLog() {
+        List<byte[]> first = keys.stream()
+                .limit(1)
+                .map(key -> Arrays.copyOf(key, Math.min(key.length, ShownKey.BYTES_MAX + 1))) // One more marks the cut.
+                .toList();
+        return new RequestFacts(protocol, operation, access, first, client, bytes, answerBytes, outcome, allowed);
+    }
 
     /** Returns these facts for a request whose client has left before it had the answer. */
     public RequestFacts disconnected() {
