@@ -4,7 +4,7 @@ import { library } from './setup.js';
 import { eventually } from './waiting.js';
 
 /** A page that refreshes itself can change during a scan. A real finding is there in each scan. */
-const RESCAN_MS = 5000;
+const SCANS_MAX = 3;
 
 async function findings(page) {
   if (!await page.evaluate(() => 'axe' in globalThis)) await page.evaluate(library('axe-core').source);
@@ -26,9 +26,10 @@ export async function assertAccessible(page, name = page.url()) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ ...size, width });
     const where = `${name}, ${colorScheme}, ${width} px`;
-    await eventually(async () => assertNone(await overflowing(page), where), RESCAN_MS);
-    await findings(page).then((first) => first.length === 0
-      || eventually(async () => assertNone(await findings(page), where), RESCAN_MS));
+    await eventually(async () => assertNone(await overflowing(page), where));
+    let found = await findings(page);
+    for (let scans = 1; found.length > 0 && scans < SCANS_MAX; scans++) found = await findings(page);
+    assertNone(found, where);
   }
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize(size);

@@ -53,13 +53,14 @@ async function killAsLeader(server, node) {
 async function assertContinued(server, node, tabs) {
   await server.call('PUT', '/v1/users/newcomer', { body: { rights: [] } });
   await server.put(NEW_KEY, 'new');
-  await putSlowly(server, NEW_KEY, 300, node);
   const before = (await server.json('/v1/admin/damage', { node })).passes;
   await server.call('POST', '/v1/admin/scrub', { node });
   await eventually(async () => (await server.json('/v1/admin/damage', { node })).passes > before);
 
   for (const { view, page } of tabs) {
     await eventually(async () => {
+      // On a busy machine, other slow requests would soon displace a single one from the list.
+      if (view.name === 'load') await putSlowly(server, NEW_KEY, 300, node);
       const { passes } = await server.json('/v1/admin/damage', { node });
       assert.ok(await NEWS[view.name](page, (await server.leader()).id, passes).isVisible(), `${view.name} is stale`);
       assert.equal((await page.getByRole('alert').allInnerTexts()).join(''), '');
