@@ -1,7 +1,7 @@
 // The rules that ESLint recommends. The console runs in a browser, and all other scripts under Node.js. The tests of the
 // console also have functions that they send to the browser.
 const js = require('@eslint/js');
-const stylistic = require('@stylistic/eslint-plugin');
+const stylistic = require('@stylistic/eslint-plugin-js');
 const globals = require('globals');
 
 const CONSOLE = 'console/src/**/*.js';

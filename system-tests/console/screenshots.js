@@ -11,7 +11,7 @@ Starts three nodes with the data and the load of a web shop, and takes the scree
 
   --all DIR        instead saves every PAGE (default: all) in light, in dark and at 400 px into DIR
   --dialogs        with --all, also saves their dialogs
-  --seconds N      how long the load runs before. Default: 600, which fills the charts; 20 with --all`, {
+  --seconds N      how long the load runs before. Default: 660, so the charts omit the start; 20 with --all`, {
   all: { type: 'string' },
   dialogs: { type: 'boolean' },
   seconds: { type: 'string' },
@@ -26,7 +26,7 @@ const cluster = await startCluster();
 const secrets = await fillShop(cluster, 100);
 await reportBackups(cluster);
 const stopLoad = startLoad(cluster, secrets);
-await sleep(1000 * Number(values.seconds ?? (values.all ? 20 : 600)));
+const loadMs = 1000 * Number(values.seconds ?? (values.all ? 20 : 660));
 const faults = [];
 
 async function show(page, view) {
@@ -35,6 +35,7 @@ async function show(page, view) {
 }
 
 async function saveAll(directory) {
+  await sleep(loadMs);
   for (const [n, pause] of [340, 180, 720].entries()) await putSlowly(cluster, `thumbnails/P-${1300 + n}`, pause);
   for (const [look, options] of Object.entries(LOOKS)) {
     const page = await openTab(cluster.url, '', faults, { secret: cluster.secret, ...options });
@@ -53,7 +54,8 @@ async function saveAll(directory) {
 }
 
 async function saveForReadme() {
-  const page = await openTab(cluster.url, '', faults, { secret: cluster.secret, width: 1200, height: 700 });
+  const page = await openTab(cluster.url, '', faults, { secret: cluster.secret, width: 1200, height: 664 });
+  await sleep(loadMs); // The browser is open already, so its start is not in the charts either.
   await show(page, VIEWS[0]);
   await page.screenshot({ path: join(ROOT, 'docs/console.png') });
 }
