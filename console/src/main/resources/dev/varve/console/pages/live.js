@@ -139,6 +139,7 @@ export function show(view) {
 
   function restart() {
     connection.abort();
+    connected = false;
     again();
     draw();
   }

@@ -65,7 +65,7 @@ export function show(view) {
       else again();
     }, style);
     return [h('div', 'head', h('h3', null, 'Rights'), action('Grant a right', () => change(latest, 'Grant'), 'small')),
-      rights.length ? table('Rights', [['Right', rightText, 'name'],
+      rights.length ? table('Rights', [['Allowed', rightText, 'name'],
         ['', (each) => action('Revoke', () => change(latest, 'Revoke', each), 'small'), 'num'],
       ], rights, (each) => JSON.stringify(each)) : empty('No rights.'),
       name !== 'anonymous' && [

@@ -2,7 +2,7 @@
 import { textOf } from './formats.js';
 import { fromBase64, h, link, size, table, toBytes } from './frame.js';
 
-/** @type {Record<string, string[]>} The name of the type, the name of an item, and the titles of the columns. */
+/** @type {Record<string, string[]>} The names of a type, of its item, and of its columns. */
 export const TYPES = {
   hash: ['hash', 'field', 'Field', 'Value'],
   set: ['set', 'member', 'Member'],

@@ -54,10 +54,10 @@ function valueFields(start) {
 
 /** @param {Version | null} stored */
 function conflict(stored) {
-  if (!stored) return note('warn', 'The key was deleted or has expired meanwhile. Save again to create it.');
+  if (!stored) return note('warn', 'Not saved: the key is gone. Save again to create it.');
   const { value, bytes } = stored;
   const cut = bytes > SHOWN_BYTES;
-  return [note('warn', `The key has ${value ? 'another value' : 'a collection'} now. Save again to replace it.`),
+  return [note('warn', `Not saved: the key has another ${value ? 'value' : 'type'}. Save again to replace it.`),
     value && h('div', 'field', `Stored version, ${size(bytes)}`,
       formatted('Stored version', value, cut, textOf(value, cut) === null ? 'Hex' : 'Text'))];
 }

@@ -28,7 +28,7 @@ export async function setExpiry(entry) {
     file && h('small', null, 'The commands need the downloaded value.')],
     action: () => (string ? put(key, file || string.value, ttl.value, string.etag) : ofCollection(entry, ttl.value)),
     async run({ call }) {
-      const now = string && await readString(key); // The whole value, with any change since the dialog opened.
+      const now = string && await readString(key); // The whole, newest value.
       await json(now ? put(key, now.value, ttl.value, now.etag).call : call);
     },
   });

@@ -4,7 +4,7 @@ import { raw } from './notation.js';
 
 export const SHOWN_BYTES = 65536;
 
-/** Only these formats are safe to show: SVG can hold scripts. @param {Bytes} bytes */
+/** No SVG: it can hold scripts. @param {Bytes} bytes */
 export function imageType(bytes) {
   const start = toHex(bytes.subarray(0, 12));
   return Object.entries({
@@ -38,7 +38,7 @@ export function formatsOf(bytes, cut) {
 /** Changes only the space between tokens, so numbers keep all their digits. @param {string} text */
 function indent(text) {
   let depth = 0;
-  const line = () => `\n${'  '.repeat(Math.max(0, Math.min(depth, 16)))}`;
+  const line = () => (depth > 12 ? '' : `\n${'  '.repeat(Math.max(0, depth))}`);
   return text.replace(/"(?:[^"\\]|\\.)*"?|\{\s*\}|\[\s*\]|[{}[\],:]|[ \t\r\n]+/gs, (token) => {
     if (token === '{' || token === '[') depth++;
     if (token === '}' || token === ']') depth--;

@@ -1,4 +1,4 @@
-// The shared modules under one name, and the common parts of Keys, Live and Users.
+// The shared modules, and the common parts of Keys, Live and Users.
 import { ApiError } from '../../lib/api.js';
 import { commands, keyWords } from '../../lib/command.js';
 import { h, render } from '../../lib/dom.js';

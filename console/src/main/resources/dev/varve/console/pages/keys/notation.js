@@ -19,7 +19,7 @@ export function typed(bytes, lines) {
     : part.replace(/\\(?=x[\da-fA-F]{2})/g, '\\x5c'))).join('');
 }
 
-/** The reverse of `typed`. @param {string} text */
+/** @param {string} text */
 export const untyped = (text) => Uint8Array.from(text.split(/\\x([\da-fA-F]{2})/)
   .flatMap((part, i) => (i % 2 ? parseInt(part, 16) : [...toBytes(part)])));
 
@@ -49,7 +49,7 @@ export const NOTATIONS = {
   Hex: { write: (bytes) => toHex(bytes).replace(/../g, '$& ').replace(/(.{47}) /g, '$1\n'), read: fromHex },
 };
 
-/** Whether a notation can hold these bytes. @param {string} name @param {Bytes} bytes */
+/** @param {string} name @param {Bytes} bytes */
 export const holds = (name, bytes) => same(NOTATIONS[name].read(NOTATIONS[name].write(bytes)), bytes);
 
 /** The simplest notation that shows every byte. @param {Bytes} bytes */

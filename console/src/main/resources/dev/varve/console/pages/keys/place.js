@@ -5,7 +5,7 @@ import { raw } from './notation.js';
 /** The keys of Redis's database N begin with `@redis-db/N/`. */
 export const DATABASE = /^@redis-db\/(\d+)\//;
 
-/** The key or the folder of a listing's entry. @param {any} entry */
+/** @param {any} entry */
 export const nameOf = (entry) => member(entry, 'key') ?? member(entry, 'prefix') ?? NONE;
 
 /** Guesses from a page that was listed with `/`. @param {{entries: any[]}} page */
@@ -16,13 +16,14 @@ export function guess(page) {
   return colons && (!found.includes('/') || (member(page, 'next') && colons > found.length / 2)) ? ':' : '/';
 }
 
-/** Without a choice, the first separator in the prefix counts. @param {View} view @returns {Place} */
+/** The separator is the chosen one, or one in the prefix. @param {View} view @returns {Place} */
 export function place(view) {
   const given = view.bytes('prefix');
   const bytes = given ?? view.bytes('key') ?? NONE;
   const name = raw(bytes);
   const database = DATABASE.exec(name)?.[0] ?? '';
-  const separator = raw(view.bytes('separator') ?? NONE) || /[/:]/.exec(name.slice(database.length))?.[0];
+  const rest = name.slice(database.length);
+  const separator = raw(view.bytes('separator') ?? NONE) || (/[/:]$/.exec(rest) ?? /[/:]/.exec(rest))?.[0];
   const ends = [0];
   for (let at = 0; separator && (at = name.indexOf(separator, at)) >= 0;) ends.push(at += separator.length);
   if (database && !ends.includes(database.length)) ends.push(database.length);

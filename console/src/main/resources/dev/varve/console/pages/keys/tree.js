@@ -1,4 +1,4 @@
-// One page of one level of the tree. A step asks for the listing, and then for the sizes of its folders.
+// One page of one level of the tree.
 import { TYPES } from './collection.js';
 import { put } from './edit.js';
 import {
@@ -74,7 +74,7 @@ export function tree(view, root) {
         usage.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
         usage.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
         draw();
-      }, () => {}); // The tree works without these sizes.
+      }, () => { usage.id = ''; }); // The next refresh asks again.
     }
     draw = () => render(root,
       h('div', 'head',

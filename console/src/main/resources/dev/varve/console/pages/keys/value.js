@@ -54,8 +54,8 @@ export function value(view, root, changed) {
     return [h('div', 'head', view.tabs('as', formats.map((each) => [each, each])),
       action('Download', () => download(key))),
     format === 'Image' ? h('img', { class: 'image', src: image, alt: 'The value as an image' }) : [
-      formatted('Value', start, cut, format),
-      cut && note('', `These are the first ${size(start.length)} of ${size(bytes)}. Download the rest.`)]];
+      cut && note('', `Only the first ${size(start.length)} of ${size(bytes)} are shown.`),
+      formatted('Value', start, cut, format)]];
   }
 
   /** @param {Entry} entry @param {string} closed */
