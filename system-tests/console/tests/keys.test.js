@@ -1,0 +1,199 @@
+// The page Keys: its tree, and each of its actions.
+import assert from 'node:assert/strict';
+import { openDialog, paste, press, submit } from '../harness/actions.js';
+import { assertAccessible, escaped, eventually, test } from '../harness/index.js';
+
+const names = (page) => page.getByRole('table', { name: 'Keys' }).getByRole('link').allTextContents();
+const lists = (page, expected) => eventually(async () => assert.deepEqual(await names(page), expected));
+const follow = (page, name) => page.getByRole('main').getByRole('link', { name, exact: true }).click();
+const shows = (page, text) => eventually(async () =>
+  assert.equal(await page.getByRole('group', { name: 'Value' }).textContent(), text));
+const timeLeft = async (server, key) =>
+  Number((await server.call('GET', `/v1/key?key=${escaped(key)}`)).headers['varve-expires-in'] ?? 0);
+
+const HOUR_MS = 3600_000;
+
+test.both('creates, edits, expires and deletes a key', async ({ server, open }) => {
+  const page = await open('#/keys');
+  let dialog = await openDialog(page, 'New key');
+  await dialog.getByLabel('Key', { exact: true }).fill('app/city');
+  await dialog.getByLabel('Value').fill('Turku');
+  await dialog.getByLabel('Expires in').fill('2h');
+  await submit(dialog, 'Save');
+  await shows(page, 'Turku');
+  await lists(page, ['city']);
+  const first = await timeLeft(server, 'app/city');
+  assert.ok(first > HOUR_MS);
+
+  dialog = await openDialog(page, 'Edit');
+  await dialog.getByLabel('Value').fill('Oulu');
+  await submit(dialog, 'Save');
+  await shows(page, 'Oulu');
+  assert.equal(Math.round(await timeLeft(server, 'app/city') / HOUR_MS), 2, 'an edit keeps the expiry');
+
+  for (const [text, hours] of [['5h', 5], ['', 0]]) {
+    dialog = await openDialog(page, 'Set expiry');
+    await dialog.getByLabel('Expires in').fill(text);
+    await submit(dialog, 'Set expiry');
+    assert.equal(Math.round(await timeLeft(server, 'app/city') / HOUR_MS), hours);
+  }
+  assert.equal(String(await server.get('app/city')), 'Oulu');
+
+  await submit(await openDialog(page, 'Delete'), 'Delete');
+  await page.getByText('No key begins with this prefix.').waitFor();
+  assert.equal(await server.get('app/city'), null);
+});
+
+test.both('a conflict shows both versions, and saves nothing', async ({ server, open }) => {
+  await server.put('city', 'Turku');
+  const page = await open('#/keys?key=city');
+  let dialog = await openDialog(page, 'Edit');
+  await dialog.getByLabel('Value').fill('mine');
+  await server.put('city', 'theirs', { ttl: '3h' });
+  await press(dialog, 'Save');
+
+  assert.equal(await dialog.getByRole('group', { name: 'Stored version' }).textContent(), 'theirs');
+  assert.equal(await dialog.getByLabel('Value').inputValue(), 'mine');
+  assert.equal(String(await server.get('city')), 'theirs');
+  if (!server.secret) await assertAccessible(page);
+  await submit(dialog, 'Save');
+  assert.equal(String(await server.get('city')), 'mine');
+  assert.equal(Math.round(await timeLeft(server, 'city') / HOUR_MS), 3);
+
+  dialog = await openDialog(page, 'New key');
+  await dialog.getByLabel('Key', { exact: true }).fill('city');
+  await press(dialog, 'Save');
+  assert.equal(await dialog.getByRole('group', { name: 'Stored version' }).textContent(), 'mine');
+  assert.equal(String(await server.get('city')), 'mine');
+});
+
+test.both('deletes a prefix after showing the count', async ({ server, open }) => {
+  await server.putAll({ 'tmp/a': '1', 'tmp/b/c': '2', tmp2: '3' });
+  await server.redis('SADD', 'tmp/set', 'x');
+  const page = await open('#/keys?prefix=tmp/');
+  const dialog = await openDialog(page, 'Delete prefix');
+  await dialog.getByText('3 keys will be deleted').waitFor();
+  if (!server.secret) await assertAccessible(page);
+  await submit(dialog, 'Delete');
+
+  await lists(page, ['tmp2']);
+  assert.equal(await page.getByRole('button', { name: 'Delete prefix' }).count(), 0, 'not for all keys');
+});
+
+test.both('walks the tree with sizes, searches, and goes back', async ({ server, open }) => {
+  await server.putAll({ 'app/conf/a': 'x'.repeat(2038), 'app/user:1': '1', 'app/user:2': '22', city: 'Turku' });
+  const page = await open('#/keys');
+  await lists(page, ['app/', 'city']);
+  await follow(page, 'app/');
+  await page.getByRole('row', { name: /^conf\/\s+1\s+2\.0\sKiB$/ }).waitFor();
+  await page.getByRole('row', { name: /^user:2\s+2\sB$/ }).waitFor();
+  await follow(page, 'user:2');
+  await shows(page, '22');
+  await shows(await open(new URL(page.url()).hash), '22');
+
+  await page.goBack();
+  await page.getByRole('region', { name: 'Chosen key' }).waitFor({ state: 'hidden' });
+  await page.getByLabel('Search by prefix').fill('app/u');
+  await lists(page, ['user:1', 'user:2']);
+  await follow(page, ':');
+  await lists(page, ['app/user:']);
+  await page.goBack();
+  await page.goBack();
+  await lists(page, ['app/', 'city']);
+  assert.equal(await page.getByLabel('Search by prefix').inputValue(), '');
+});
+
+test.both('shows Redis collections page by page, and other databases', async ({ server, open }) => {
+  const jobs = Array.from({ length: 60 }, (_, i) => `job ${i}`);
+  await server.redisAll([
+    ['RPUSH', 'q:jobs', ...jobs], ['HSET', 'q:hash', 'name', Buffer.of(0xff)], ['SADD', 'q:set', 'red'],
+    ['ZADD', 'q:zset', '12.5', 'ann'], ['XADD', 'q:stream', '1-1', 'city', 'Turku'],
+    ['SELECT', 3], ['SET', 'user:7', 'Ann'],
+  ]);
+  const page = await open('#/keys');
+  const has = (expected) => eventually(async () =>
+    assert.deepEqual(await page.getByRole('table', { name: 'Members' }).getByRole('cell').allTextContents(), expected));
+  await lists(page, ['@redis-db/3/user:', 'q:']);
+  await follow(page, '@redis-db/3/user:');
+  await follow(page, '7');
+  await shows(page, 'Ann');
+  assert.match(await page.getByRole('region', { name: 'Chosen key' }).textContent(), /Redis database3/);
+
+  await follow(page, 'All keys');
+  await follow(page, 'q:');
+  const cells = { hash: ['name', '\\xff'], set: ['red'], zset: ['ann', '12.5'], stream: ['1-1', 'city Turku'] };
+  for (const [name, expected] of Object.entries({ ...cells, jobs: jobs.slice(0, 50) })) {
+    await follow(page, name);
+    await has(expected);
+  }
+  await follow(page, 'Next items');
+  await has(jobs.slice(50));
+  if (!server.secret) await assertAccessible(page);
+
+  const dialog = await openDialog(page, 'Set expiry');
+  await dialog.getByLabel('Expires in').fill('2h');
+  await submit(dialog, 'Set expiry');
+  assert.equal(Math.round(await server.redis('PTTL', 'q:jobs') / HOUR_MS), 2);
+  assert.deepEqual(await server.redis('LRANGE', 'q:jobs', 0, -1), jobs);
+  await submit(await openDialog(page, 'Delete'), 'Delete');
+  await lists(page, ['hash', 'set', 'stream', 'zset']);
+});
+
+test.cluster('a user with rights on some prefixes gets a tree of these', async ({ server, open }) => {
+  await server.putAll({ 'app/a/x': '1', 'app/b/x': '2', 'conf/x': '3', 'other/x': '4' });
+  const secret = await server.addUser('app', [{ write: 'app/a/' }, { read: 'conf/' }]);
+  const page = await open('#/keys', { secret, node: server.nodes[1] });
+  await lists(page, ['app/', 'conf/']);
+  await follow(page, 'app/');
+  await lists(page, ['a/']);
+  assert.equal(await page.getByRole('button', { name: 'Delete prefix' }).count(), 0);
+
+  const dialog = await openDialog(page, 'New key');
+  assert.equal(await dialog.getByLabel('Key', { exact: true }).inputValue(), 'app/a/');
+  await submit(dialog, 'Cancel');
+  await page.goto(`${server.nodes[1].url}/console/#/keys?key=conf/x`);
+  await shows(page, '3');
+  await page.getByText('Changing this key needs the right write').waitFor();
+  await page.goto(`${server.nodes[1].url}/console/#/keys?key=other/x`);
+  await page.getByText('This key needs the right read').waitFor();
+  await page.getByText('This prefix needs the right read').waitFor();
+});
+
+test.both('an empty store shows how to put the first key', async ({ server, open }) => {
+  const page = await open('#/keys');
+  await page.getByRole('heading', { name: 'The store is empty' }).waitFor();
+  await paste(server, page.getByRole('main'), server.secret ? 'curl' : 'varve');
+  assert.equal(String(await server.get('hello')), 'world');
+  await lists(page, ['hello']);
+});
+
+for (const [program, add] of [['curl', test.both], ['varve', test]]) {
+  add(`the ${program} commands of Keys work when pasted`, async ({ server, open }) => {
+    const folder = Buffer.from('-a \'b\'$(id)\n\xff/', 'latin1');
+    const key = Buffer.concat([folder, Buffer.from('k&=%')]);
+    const value = '-n "x" \\ %s `id` ä\n';
+    await server.putAll([[key, 'old'], [folder, '1'], ['stays', '1']]);
+    await server.redis('RPUSH', 'list', 'a');
+    const page = await open(`#/keys?key=${escaped(key)}`);
+    async function run(button, label, text, words) {
+      const dialog = await openDialog(page, button);
+      if (label) await dialog.getByLabel(label).fill(text);
+      await paste(server, dialog, program, words);
+      await submit(dialog, 'Cancel');
+    }
+
+    await run('Edit', 'Value', value);
+    assert.equal(String(await server.get(key)), value);
+    await page.getByRole('region', { name: 'Tree' }).locator('summary').click();
+    assert.match(await paste(server, page.getByRole('region', { name: 'Tree' }), program), /k&=%|key64|6b263d25/);
+    await run('Delete');
+    assert.equal(await server.get(key), null);
+    await run('Delete prefix', null, null, program === 'varve' ? '--yes' : '');
+    assert.deepEqual([await server.get(folder), String(await server.get('stays'))], [null, '1']);
+
+    await page.goto(`${server.url}/console/#/keys?key=list`);
+    await page.getByRole('table', { name: 'Members' }).waitFor();
+    await run('Set expiry', 'Expires in', '1h');
+    assert.ok(await server.redis('PTTL', 'list') > 0);
+  });
+}

@@ -1,0 +1,92 @@
+// The page Live.
+import assert from 'node:assert/strict';
+import { press } from '../harness/actions.js';
+import { assertAccessible, eventually, test } from '../harness/index.js';
+
+/** The kind and the key of each row, the oldest first. */
+const rows = (page) => page.locator('tbody tr')
+  .evaluateAll((all) => all.map((row) => `${row.cells[1].textContent} ${row.cells[2].textContent}`).reverse());
+const lists = (page, expected) => eventually(async () => assert.deepEqual(await rows(page), expected));
+const state = (page, text) => page.getByRole('status').getByText(text, { exact: true }).waitFor();
+
+test.both('Live shows changes, pauses without a gap, and filters', async ({ server, open }) => {
+  const page = await open('#/live?prefix=app/');
+  await state(page, 'Watching');
+  await server.put('other', '1');
+  await server.put('app/a', 'Turku', { ttl: '1ms' });
+  await lists(page, ['put app/a', 'expire app/a']);
+
+  await press(page, 'Pause');
+  await state(page, 'Paused');
+  await server.redis('SADD', 'app/set', 'x');
+  await server.redis('DEL', 'app/set');
+  await server.call('DELETE', '/v1/keys?prefix=app/tmp/');
+  assert.equal((await rows(page)).length, 2);
+  await press(page, 'Resume');
+  await lists(page, ['put app/a', 'expire app/a', 'put app/set', 'delete app/set', 'delete range app/tmp/']);
+  await page.getByText('set, 1 member').waitFor();
+  if (!server.secret) await assertAccessible(page);
+
+  await page.getByLabel('Filter').fill('SET');
+  await lists(page, ['put app/set', 'delete app/set', 'delete range app/tmp/']);
+  await page.getByLabel('Filter').fill('');
+  await eventually(() => !page.url().includes('filter'));
+  await page.getByLabel('Prefix').fill('o');
+  await press(page, 'Watch');
+  await lists(page, []);
+  await state(page, 'Watching');
+  await server.put('other', '2');
+  await lists(page, ['put other']);
+});
+
+test('Live keeps 200 rows under a flood, and its filter finds a rare key', async ({ server, open }) => {
+  const [page, filtered] = [await open('#/live'), await open('#/live?filter=rare')];
+  for (const each of [page, filtered]) await state(each, 'Watching');
+  await server.put('rare', 'x'.repeat(1 << 20));
+  await server.putAll(Array.from({ length: 30_000 }, (_, i) => [`flood/${i}`, 'x']));
+  await server.put('last', 'x');
+
+  for (const each of [page, filtered]) await each.getByText('30,002 changes received').waitFor();
+  const shown = await rows(page);
+  assert.deepEqual([shown.length, shown.at(-1)], [200, 'put last']);
+  assert.deepEqual(await rows(filtered), ['put rare']);
+  assert.ok((await filtered.locator('tbody').textContent()).length < 200);
+});
+
+test('Live says so if the log no longer has its changes', async ({ server, open }) => {
+  const page = await open('#/live');
+  await state(page, 'Watching');
+  await server.put('before', '1');
+  await lists(page, ['put before']);
+  await page.route(/after=/, (route) => route.fulfill({ status: 410, json: { code: 'compacted' } }), { times: 1 });
+  await press(page, 'Pause');
+  await press(page, 'Resume');
+
+  await page.getByText(/Changes before .* are missing/).waitFor();
+  await state(page, 'Watching');
+  await server.put('after', '1');
+  await lists(page, ['put before', 'put after']);
+});
+
+test.cluster('Live misses and repeats nothing when the leader dies', async ({ server, open }) => {
+  const leader = await server.leader();
+  const secret = await server.addUser('app', [{ read: 'app/' }]);
+  const pages = [];
+  for (const node of [leader, server.nodes.find((each) => each !== leader)]) {
+    pages.push(await open('#/live', { node, secret }));
+    await state(pages.at(-1), 'Watching');
+  }
+  const expected = [];
+  async function put(key) {
+    await server.call('PUT', `/v1/key?key=${key}`, { headers: { 'Idempotency-Key': `${process.pid}-${key}` } });
+    expected.push(`put ${key}`);
+  }
+
+  await put('app/before');
+  await leader.kill();
+  await put('app/during');
+  await pages[0].getByText('does not answer').waitFor();
+  await leader.start();
+  await put('app/after');
+  for (const page of pages) await lists(page, expected);
+});
