@@ -23,7 +23,7 @@ export function place(view) {
   const name = raw(bytes);
   const database = DATABASE.exec(name)?.[0] ?? '';
   const rest = name.slice(database.length);
-  const separator = raw(view.bytes('separator') ?? NONE) || (/[/:]$/.exec(rest) ?? /[/:]/.exec(rest))?.[0];
+  const separator = (/^[ -~]+$/.exec(view.text('separator')) ?? /[/:]$/.exec(rest) ?? /[/:]/.exec(rest))?.[0];
   const ends = [0];
   for (let at = 0; separator && (at = name.indexOf(separator, at)) >= 0;) ends.push(at += separator.length);
   if (database && !ends.includes(database.length)) ends.push(database.length);
