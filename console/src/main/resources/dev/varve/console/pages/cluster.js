@@ -131,5 +131,5 @@ export function show(view) {
   view.poll(async () => {
     found = await view.get('v1/admin/findings', { nodes: 'all' });
     draw();
-  }, 6000);
+  }, 10000);
 }

@@ -89,11 +89,13 @@ export function show(view) {
   }
 
   view.onchange = view.poll(async () => {
+    const { length } = history().missing;
     await history().refresh();
     draw();
-  }, () => (history().day ? 30000 : 4000));
-  view.poll(async () => {
+    if (history().missing.length !== length) check();
+  }, () => (history().day ? 30000 : 5000));
+  const check = view.poll(async () => {
     [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);
     describe();
-  }, 5000);
+  }, 10000);
 }
