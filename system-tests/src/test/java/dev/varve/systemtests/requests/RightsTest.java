@@ -94,6 +94,7 @@ class RightsTest {
                         case NOTHING -> true;
                         case LOGIN -> this != NONE && !isGone();
                         case READ -> ownKeys && (writes || this == READER);
+                        case SOME_KEYS -> writes || this == READER;
                         case WRITE -> ownKeys && writes;
                         case MONITOR -> monitors();
                         case MONITOR_AND_READ -> ownKeys && this == MONITORING_WRITER;

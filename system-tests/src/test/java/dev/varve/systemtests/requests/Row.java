@@ -30,6 +30,8 @@ record Row(Need need, String line, @Nullable String body) {
         NOTHING,
         LOGIN,
         READ,
+        /** The right to read some keys. The answer leaves out the others. */
+        SOME_KEYS,
         WRITE,
         ALL_KEYS,
         MONITOR,
