@@ -123,7 +123,8 @@ final class RangeCommand implements Callable<Integer> {
         RequestTarget target = FolderReader.target(prefix, separator.of(prefix))
                 .with(QueryParameters.AFTER, after == null ? null : keys.decode(after))
                 .with(QueryParameters.LIMIT, limit == null ? null : Long.toString(Math.max(1, most)))
-                .with(QueryParameters.REVERSE, reverse ? "true" : null);
+                .with(QueryParameters.REVERSE, reverse ? "true" : null)
+                .with(QueryParameters.READABLE_ONLY, "true");
         FolderPrinter printer = new FolderPrinter(console, output.format(), keysOnly);
         long count = 0;
         try (VarveClient client = connection.connect();
@@ -134,6 +135,9 @@ final class RangeCommand implements Callable<Integer> {
                     printer.print(child);
                 }
             }
+            if (count == 0 && most > 0 && after == null) {
+                requireRight(client, prefix);
+            }
         } catch (RefusedException e) {
             throw FolderReader.isUnsupported(e)
                     ? new Failure("The server is too old for --folders. Upgrade it, or list keys with --prefix.", e)
@@ -143,6 +147,14 @@ final class RangeCommand implements Callable<Integer> {
             printCount(count);
         } else {
             printer.close();
+        }
+    }
+
+    /** Fails if the user may not read the prefix, which would otherwise look empty. */
+    private void requireRight(VarveClient client, byte[] prefix) {
+        RequestTarget first = FolderReader.target(prefix, separator.of(prefix)).with(QueryParameters.LIMIT, "1");
+        try (FolderReader reader = new FolderReader(client, first)) {
+            var _ = reader.next();
         }
     }
 

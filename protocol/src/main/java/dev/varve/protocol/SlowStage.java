@@ -6,7 +6,7 @@ import java.util.Locale;
 public enum SlowStage {
     READING("reading the request"),
     MEMORY("waiting for memory"),
-    LEADER("waiting for a leader"),
+    LEADER("waiting for the leader"),
     KEY("waiting for other writes of the key"),
     DISK("waiting for the disk"),
     REPLICAS("waiting for replicas"),

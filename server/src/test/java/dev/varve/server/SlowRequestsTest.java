@@ -149,6 +149,20 @@ class SlowRequestsTest {
     }
 
     @Test
+    void healthChecksDoNotCount() throws IOException {
+        RawClient http = http();
+        http.send(head("GET /livez") + "GET /readyz HTTP/1.1\r\n").answer();
+        for (String next : List.of("/livez", "/read?key=a")) {
+            advance(150);
+            http.send("Host: localhost\r\n\r\nGET " + next + " HTTP/1.1\r\n").answer();
+        }
+        advance(150);
+        http.exchange("Host: localhost\r\n\r\n");
+
+        assertThat(entries()).extracting(SlowRequests.Entry::operation).containsExactly("GET /read");
+    }
+
+    @Test
     void aClientThatReadsSlowly() throws IOException {
         served.store().put("large".getBytes(US_ASCII), new byte[LARGE_BYTES], Durability.MAJORITY);
         RawClient http = connect(ports.http().address());

@@ -8,6 +8,7 @@ import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.LongFunction;
@@ -28,7 +29,9 @@ final class ReportText {
 
     /** Returns the measurements, the findings, and a verdict. */
     static List<String> lines(FindingsReport report) {
-        List<String> lines = new ArrayList<>(table(report.nodes()));
+        List<String> lines = new ArrayList<>(table(report.nodes().stream()
+                .sorted(Comparator.comparing(NodeFacts::node))
+                .toList()));
         report.missing().forEach(missing -> lines.add(missing(missing)));
         for (Finding finding : report.findings()) {
             separate(lines);

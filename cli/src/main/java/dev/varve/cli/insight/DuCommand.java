@@ -18,6 +18,7 @@ import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.SpaceUsage;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -30,6 +31,7 @@ import picocli.CommandLine.Parameters;
         name = "du",
         description = {
             "Shows the space of each folder and key under a prefix, the largest first.",
+            "Without --separator, it groups by colons if that puts more of the space into folders.",
             "It counts the bytes of keys and values, not those of files. ~ marks an estimate.",
             "Needs the right monitor, and the right to read PREFIX. -o json prints the answer of /v1/admin/usage.",
             "Exit code 1: the server stopped counting at the timeout, so the list is incomplete."
@@ -38,6 +40,7 @@ public final class DuCommand implements Callable<Integer> {
 
     private static final int LIMIT_MAX = 1_000;
     private static final int BAR_COLUMNS = 20;
+    private static final byte[] COLON = {':'};
 
     private final Console console;
 
@@ -67,19 +70,21 @@ public final class DuCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Usage.unlessWithin("--limit", limit, 1, LIMIT_MAX, String::valueOf);
         byte[] prefix = prefixText.isEmpty() ? new byte[0] : keys.decode(prefixText);
-        // The server must stop before this command gives up waiting.
-        long countingMillis = Math.max(1, connection.timeout().toMillis() / 2);
-        RequestTarget target = new RequestTarget(Routes.USAGE)
-                .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
-                .with(QueryParameters.SEPARATOR, separator.of(prefix))
-                .with(QueryParameters.LIMIT, Integer.toString(limit))
-                .with(QueryParameters.TIMEOUT, countingMillis + "ms");
         String answer;
+        boolean guessed = false;
         try (VarveClient client = connection.connect()) {
-            answer = Reports.fetch(
-                    client, target, prefix.length == 0 ? "--monitor --read \"\"" : "--monitor --read PREFIX");
+            byte[] first = separator.of(prefix);
+            answer = count(client, prefix, first);
+            if (!separator.isGiven() && !Arrays.equals(first, COLON) && suggestsColons(parse(answer), prefix)) {
+                String byColons = count(client, prefix, COLON);
+                guessed = explainsMore(parse(byColons), parse(answer));
+                answer = guessed ? byColons : answer;
+            }
         }
-        SpaceUsage usage = SpaceUsage.FORM.parse(answer).own();
+        if (guessed) {
+            console.say("The keys are grouped by colons. '--separator /' groups them by slashes.");
+        }
+        SpaceUsage usage = parse(answer);
         if (output.format() == OutputFormat.TABLE) {
             print(usage, prefix);
         } else {
@@ -93,6 +98,49 @@ public final class DuCommand implements Callable<Integer> {
         return usage.complete() ? ExitCode.OK : ExitCode.FAILED;
     }
 
+    private String count(VarveClient client, byte[] prefix, byte[] folderEnd) {
+        // The server must stop before this command gives up waiting.
+        long countingMillis = Math.max(1, connection.timeout().toMillis() / 2);
+        RequestTarget target = new RequestTarget(Routes.USAGE)
+                .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
+                .with(QueryParameters.SEPARATOR, folderEnd)
+                .with(QueryParameters.LIMIT, Integer.toString(limit))
+                .with(QueryParameters.TIMEOUT, countingMillis + "ms");
+        return Reports.fetch(client, target, prefix.length == 0 ? "--monitor --read \"\"" : "--monitor --read PREFIX");
+    }
+
+    private static SpaceUsage parse(String answer) {
+        return SpaceUsage.FORM.parse(answer).own();
+    }
+
+    /**
+     * Returns whether a second count, by colons, is worth its time. A short list may show no single key. Then the sign
+     * is that the slash leaves about as many entries as there are keys.
+     */
+    private static boolean suggestsColons(SpaceUsage bySlashes, byte[] prefix) {
+        long entries = bySlashes.children().size() + bySlashes.omitted();
+        boolean ungrouped = bySlashes.complete() && bySlashes.omitted() > 0 && 2 * entries > bySlashes.keys();
+        return 2 * groupedBytes(bySlashes) < bySlashes.bytes() && (ungrouped || keysWithColons(bySlashes, prefix) > 0);
+    }
+
+    private static boolean explainsMore(SpaceUsage usage, SpaceUsage other) {
+        return (usage.complete() || !other.complete()) && groupedBytes(usage) > groupedBytes(other);
+    }
+
+    /** Returns the bytes in the listed folders that have several keys. */
+    private static long groupedBytes(SpaceUsage usage) {
+        return usage.children().stream()
+                .filter(child -> child.keys() > 1)
+                .mapToLong(SpaceUsage.Child::bytes)
+                .sum();
+    }
+
+    private static long keysWithColons(SpaceUsage usage, byte[] prefix) {
+        return usage.children().stream()
+                .filter(child -> !child.folder() && hasColon(child.name().bytes(), prefix.length))
+                .count();
+    }
+
     private void print(SpaceUsage usage, byte[] prefix) throws IOException {
         if (usage.keys() == 0 && usage.complete()) {
             console.println(
@@ -104,12 +152,7 @@ public final class DuCommand implements Callable<Integer> {
         }
         console.out().flush();
         List<SpaceUsage.Child> children = usage.children();
-        boolean colons = children.stream()
-                        .filter(child -> !child.folder())
-                        .filter(child -> hasColon(child.name().bytes(), prefix.length))
-                        .count()
-                > 1;
-        if (colons && !separator.isGiven()) {
+        if (keysWithColons(usage, prefix) > 1 && !separator.isGiven()) {
             console.say("Several keys contain a colon. '--separator :' groups them.");
         } else if (console.outTerminal()
                 && !children.isEmpty()

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  */
 record Health(List<Problem> problems, List<String> notes) {
 
-    /** A key is flooded if it gets this share of all requests, and at least this many a second. */
+    /** A key or prefix is flooded if it gets this share of all requests, and at least this many a second. */
     private static final double FLOOD_SHARE = 0.3;
 
     private static final double FLOOD_RATE = 100;
@@ -46,7 +46,10 @@ record Health(List<Problem> problems, List<String> notes) {
         List<String> notes = new ArrayList<>();
         Busiest busiest = Busiest.of(snapshot.load(), NodeState.SECONDS, Busiest.Rank.REQUESTS);
         if (!busiest.keys().isEmpty() && floods(busiest, busiest.keys().getFirst())) {
-            notes.add(flood(busiest));
+            notes.add(flood(busiest, "key", busiest.keys().getFirst()));
+        } else if (!busiest.prefixes().isEmpty()
+                && floods(busiest, busiest.prefixes().getFirst())) {
+            notes.add(flood(busiest, "prefix", busiest.prefixes().getFirst()));
         }
         String paced = where(nodes, HistorySeries.WRITE_DELAY, PACING);
         if (!paced.isEmpty()) {
@@ -79,19 +82,21 @@ record Health(List<Problem> problems, List<String> notes) {
                 .collect(Collectors.joining(", "));
     }
 
-    private static boolean floods(Busiest busiest, Busiest.Row key) {
-        return Busiest.Rank.REQUESTS.of(key.rates()) >= FLOOD_RATE
-                && busiest.share(key, Busiest.Rank.REQUESTS) >= FLOOD_SHARE;
+    private static boolean floods(Busiest busiest, Busiest.Row row) {
+        return Busiest.Rank.REQUESTS.of(row.rates()) >= FLOOD_RATE
+                && busiest.share(row, Busiest.Rank.REQUESTS) >= FLOOD_SHARE;
     }
 
     /** The reports do not say who uses which key, so the sentence only names the busiest user and client. */
-    private static String flood(Busiest busiest) {
-        Busiest.Row key = busiest.keys().getFirst();
+    private static String flood(Busiest busiest, String kind, Busiest.Row row) {
+        String subject = row.name().isHidden()
+                ? "A " + kind + " that you may not read"
+                : "The " + kind + " " + Widths.cut(Figures.key(row.name()), KEY_COLUMNS);
         List<String> senders = new ArrayList<>();
         busiest.users().stream().limit(1).forEach(user -> senders.add("user " + withShare(busiest, user)));
         busiest.clients().stream().limit(1).forEach(client -> senders.add("client " + withShare(busiest, client)));
-        return "The key " + Widths.cut(Figures.key(key.name()), KEY_COLUMNS) + " gets "
-                + Figures.percent(busiest.share(key, Busiest.Rank.REQUESTS)) + " of all requests."
+        return subject + " gets "
+                + Figures.percent(busiest.share(row, Busiest.Rank.REQUESTS)) + " of all requests."
                 + (senders.isEmpty() ? "" : " Busiest senders: " + String.join(", ", senders) + ".");
     }
 

@@ -47,7 +47,9 @@ final class Reports {
                     + " 'varve status' shows its main metrics.");
         }
         if (problem.is(ErrorCode.NOT_ALLOWED)) {
+            boolean lacksPrefix = problem.detail().contains("may not read");
             throw new Failure(Printable.line(problem.detail())
+                    + (lacksPrefix ? " Give a PREFIX that you may read: 'varve whoami' lists your rights." : "")
                     + " An administrator can allow this command with 'varve user grant NAME " + rights + "'.");
         }
         throw new Failure(Printable.line(

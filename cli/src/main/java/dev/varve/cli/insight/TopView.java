@@ -26,6 +26,9 @@ record TopView(Busiest.Rank rank, int seconds) {
     private static final int REPORT_BUSIEST = 25;
     private static final int REPORT_SLOW = 5;
 
+    /** Keys with a smaller share of the load are not listed. They would round to less than 1 %. */
+    private static final double KEY_SHARE_MIN = 0.005;
+
     /** The lines around the rows of busiest entries and slow requests: two empty ones, two titles, and the keys. */
     private static final int FRAME_ROWS = 5;
 
@@ -180,11 +183,14 @@ record TopView(Busiest.Rank rank, int seconds) {
 
     private List<Line> busiest(Snapshot snapshot, int rows) {
         Busiest busiest = Busiest.of(snapshot.load(), seconds, rank);
-        List<List<Busiest.Row>> lists = List.of(busiest.keys(), busiest.prefixes(), busiest.users(), busiest.clients());
+        List<Busiest.Row> keys = busiest.keys().stream()
+                .filter(key -> busiest.share(key, rank) >= KEY_SHARE_MIN)
+                .toList();
+        List<List<Busiest.Row>> lists = List.of(keys, busiest.prefixes(), busiest.users(), busiest.clients());
         if (lists.stream().allMatch(List::isEmpty)) {
             return List.of(new Line("No load was sampled in the last " + period() + ".", Style.PLAIN));
         }
-        int[] counts = shareRows(lists, rows);
+        int[] counts = shareRows(lists, keys.isEmpty() ? Math.max(1, rows - 1) : rows);
         boolean bytes = rank == Busiest.Rank.BYTES;
         Table table = new Table()
                 .texts("BUSIEST")
@@ -202,7 +208,11 @@ record TopView(Busiest.Rank rank, int seconds) {
                         Figures.key(row.name()));
             }
         }
-        return titled(table.lines());
+        List<Line> lines = titled(table.lines());
+        if (keys.isEmpty()) {
+            lines.add(new Line("No single key stands out.", Style.PLAIN));
+        }
+        return lines;
     }
 
     /** Returns how many rows each list gets. */

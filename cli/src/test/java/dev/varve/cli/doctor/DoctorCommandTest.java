@@ -253,4 +253,14 @@ class DoctorCommandTest {
                 .contains("\topen-files\t", "may open 1000 descriptors");
         doctor.waitFor();
     }
+
+    @Test
+    void theNodesAreSortedByName() {
+        List<NodeFacts> nodes = Stream.of("n2", "n1", "n3")
+                .map(name ->
+                        new NodeFacts(name, Instant.EPOCH, "/d", null, null, null, 0, null, 0, null, null, 1L, null))
+                .toList();
+        assertThat(String.join("\n", ReportText.lines(new FindingsReport(List.of(), nodes, List.of()))))
+                .containsSubsequence("\nn1 ", "\nn2 ", "\nn3 ");
+    }
 }

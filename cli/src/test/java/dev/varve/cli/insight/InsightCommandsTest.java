@@ -9,6 +9,7 @@ import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.SlowRequests;
+import dev.varve.protocol.SlowStage;
 import dev.varve.protocol.SpaceUsage;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -48,7 +49,7 @@ class InsightCommandsTest {
     @Test
     void withoutATerminalTopPrintsOnceAndAsksAllNodes() {
         assertThat(out("top"))
-                .contains("An fsync takes 85 ms on n3", "'iostat -x 1'", "shop/counter", "CONNS")
+                .contains("The disk of n3 is slow: an fsync takes 85 ms", "'iostat -x 1'", "shop/counter", "CONNS")
                 .doesNotContain("\033", "q: quit");
         assertThat(server.requests)
                 .filteredOn(target -> target.startsWith("/v1/admin/"))
@@ -57,7 +58,7 @@ class InsightCommandsTest {
         assertThat(out("top", "--by", "bytes", "--window", "5m")).contains("BY BYTES, LAST 5 MIN");
         assertThat(shell.run("top", "--window", "1m")).isEqualTo(ExitCode.USAGE);
         assertThat(out("top", "-o", "json"))
-                .contains("\"healthy\":false,\"problems\":[{\"message\":\"An fsync takes 85 ms")
+                .contains("\"healthy\":false,\"problems\":[{\"message\":\"The disk of n3 is slow")
                 .contains("{\"node\":\"n3\",\"role\":\"follower\",\"requests\":1500,\"reads\":null,")
                 .contains("\"fsyncP50\":0.085,", "\"lag\":4200,", ",\"top\":{\"nodes\":[", ",\"slow\":{\"nodes\":[");
     }
@@ -147,5 +148,17 @@ class InsightCommandsTest {
         assertThat(shell.run(command.split(" ", -1))).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("too old", "Upgrade it");
         assertThat(shell.out()).isEmpty();
+    }
+
+    @Test
+    void theWaitOfAFollowerDoesNotReadLikeAnElection() {
+        assertThat(SlowStage.words("leader")).isEqualTo("waiting for the leader");
+    }
+
+    @Test
+    void duCountsOnlyOnceIfNothingSuggestsColons() {
+        serve(new SpaceUsage(9_000_000, 1L << 30, true, true, 999, List.of(child("tenant1/", 9_000, 1 << 20))));
+        out("du", "--limit", "1");
+        assertThat(server.requests).hasSize(1);
     }
 }

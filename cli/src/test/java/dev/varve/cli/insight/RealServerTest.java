@@ -68,6 +68,30 @@ class RealServerTest {
     }
 
     @Test
+    void duGuessesTheSeparator(@TempDir Path directory) {
+        try (VarveServer own = VarveServer.start(
+                ServerOptions.builder(directory).http("127.0.0.1", 0).build())) {
+            String url = "http://127.0.0.1:" + own.httpAddress().getPort();
+            shell.environment.put("VARVE_URL", url);
+            try (VarveClient client = VarveClient.connect(url)) {
+                for (int i = 0; i < 10; i++) {
+                    client.put(("mail:trace:" + i).getBytes(UTF_8), new byte[100]);
+                }
+                client.put("conf/1".getBytes(UTF_8), new byte[100]);
+                client.put("conf/2".getBytes(UTF_8), new byte[100]);
+                for (String limit : new String[] {"1", "2", "20"}) {
+                    assertThat(out("du", "--limit", limit)).containsPattern("NAME\n.* 10 .* mail:\n");
+                    assertThat(shell.err()).contains("'--separator /'");
+                }
+                assertThat(out("du", "--separator", "/")).contains("conf/\n", "mail:trace:1\n");
+
+                client.put("conf/3".getBytes(UTF_8), new byte[2_000]);
+                assertThat(out("du")).contains("conf/\n", "mail:trace:1\n");
+            }
+        }
+    }
+
+    @Test
     void aMissingRightIsNamedWithItsRemedy() {
         String reader = out("user", "add", "reader", "--read", "shop/", "--data", data.toString());
         String monitor = out("user", "add", "monitor", "--read", "shop/", "--monitor", "--data", data.toString());
@@ -76,10 +100,15 @@ class RealServerTest {
         for (String command : new String[] {"top", "slow", "du"}) {
             assertThat(shell.run(command)).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err()).contains("'reader'", "right monitor", "'varve user grant NAME --monitor");
+            assertThat(shell.err()).doesNotContain("Give a PREFIX");
         }
         shell.environment.put("VARVE_SECRET", monitor.strip());
         assertThat(shell.run("du")).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("may not read", "--read \"\"");
+        assertThat(shell.err()).contains("may not read", "Give a PREFIX that you may read", "--read \"\"");
+        assertThat(out("ls", "--folders", "-o", "raw")).isEqualTo("shop/\n");
+        assertThat(out("ls", "--folders", "--after", "shop/", "-o", "raw")).isEmpty();
+        assertThat(shell.run("ls", "logs/", "--folders")).isNotEqualTo(ExitCode.OK);
+        assertThat(shell.err()).contains("may not read");
         assertThat(out("du", "shop/")).contains("shop/1");
         assertThat(out("slow", "--limit", "256")).contains("shop/1", "(hidden)").doesNotContain("logs/");
         assertThat(out("top")).doesNotContain("logs/");

@@ -36,6 +36,10 @@ final class Scene {
 
     ShownKey hotKey = ShownKey.of("shop/counter");
     long hotWrites = 12_000;
+
+    /** False to spread these writes over many keys of their prefix, so that no key stands out. */
+    boolean hasBusyKeys = true;
+
     double errors;
     List<NodeReports.Missing> missing = List.of();
 
@@ -44,8 +48,11 @@ final class Scene {
                     "slow-disk",
                     Finding.Severity.WARNING,
                     "n3",
-                    "An fsync takes 85 ms on n3, and 0.9 ms on the other nodes.",
-                    "Look for other users of the disk with 'iostat -x 1'."),
+                    "The disk of n3 is slow: an fsync takes 85 ms there, and 0.9 ms on n1.",
+                    "Look for other users of the disk with 'iostat -x 1', and for errors with 'dmesg'. To replace the"
+                            + " disk, start n3 with an empty --data on another one. Until then, writes are slow"
+                            + " whenever a majority needs n3. Reads on n3 can be slow too, so send readers to other"
+                            + " nodes."),
             new Finding("no-backup", Finding.Severity.NOTE, null, "There is no backup.", "Make one.")));
 
     Snapshot snapshot() {
@@ -102,6 +109,9 @@ final class Scene {
         TopLoad.Load total = hot.plus(new TopLoad.Load(3_000, 0, 30_000_000, 0));
         List<TopLoad.Entry> keys = new ArrayList<>(List.of(new TopLoad.Entry(hotKey, hot)));
         keys.add(entry("images/logo.png", new TopLoad.Load(150, 0, 15_000_000, 0)));
+        if (!hasBusyKeys) {
+            keys.clear();
+        }
         IntStream.range(0, 60).forEach(i -> keys.add(entry("shop/carts/" + i, new TopLoad.Load(20, 0, 2_000, 0))));
         List<TopLoad.Entry> prefixes = List.of(entry("shop/", hot));
         List<TopLoad.Entry> users = List.of(entry("shop", hot));

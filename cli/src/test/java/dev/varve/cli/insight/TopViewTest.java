@@ -25,7 +25,8 @@ class TopViewTest {
     void aSmallScreenShowsTheSlowDiskAndTheFloodedKeyAsInTheManual() throws Exception {
         assertThat(Manual.text()).contains("```\n" + screen(VIEW) + "```\n");
         assertThat(screen(VIEW))
-                .contains("An fsync takes 85 ms on n3", "The key shop/counter gets 80% of all requests")
+                .contains(
+                        "The disk of n3 is slow: an fsync takes 85 ms", "The key shop/counter gets 80% of all requests")
                 .containsPattern("n3 +follower +1,500 +85 ms +4,200 ")
                 .containsPattern("key +80% +0 +3,600 +shop/counter\n")
                 .doesNotContain("backup");
@@ -89,5 +90,22 @@ class TopViewTest {
             }
         }
         assertThat(Widths.cut("a漢字漢字", 7)).isEqualTo("a漢...");
+    }
+
+    @Test
+    void aFloodOfAHiddenKeyIsSaidInWords() {
+        scene.nodes = 1;
+        scene.hotKey = ShownKey.HIDDEN;
+        assertThat(screen(VIEW)).contains("A key that you may not read gets 80% of all requests.");
+    }
+
+    @Test
+    void aFloodOverManyKeysNamesThePrefixAndListsNoKey() {
+        scene.hasBusyKeys = false;
+        assertThat(List.of(screen(VIEW), String.join("\n", VIEW.report(scene.snapshot()))))
+                .allSatisfy(text -> assertThat(text)
+                        .contains("The prefix shop/ gets 80% of all requests. Busiest senders: user shop (80%)")
+                        .contains("\nprefix ", "\nuser ", "\nclient ", "\nNo single key stands out.\n")
+                        .doesNotContain("shop/carts/"));
     }
 }

@@ -114,15 +114,20 @@ public final class MachineChecks {
         if (free == null) {
             return;
         }
-        boolean low = free < FREE_BYTES_MIN + facts.storeBytes() / 4; // Merges need space before they free any.
-        if (low || (total != null && free < total / 20)) {
+        long reserve = total == null ? FREE_BYTES_MIN : Math.min(FREE_BYTES_MIN, total / 4);
+        long twentieth = total == null ? 0 : total / 20;
+        boolean low = free < reserve + facts.storeBytes() / 4; // Merges need space before they free any.
+        if (low || free < twentieth) {
+            boolean deletesHelp = free + facts.storeBytes() >= (low ? reserve : twentieth);
             add(
                     "disk-low",
                     low ? WARNING : NOTE,
                     "The disk of " + node + " has only " + Words.size(free) + " free"
                             + (total == null ? "" : " of " + Words.size(total)) + ", and the store takes "
                             + Words.size(facts.storeBytes()) + ".",
-                    StoreChecks.SPACE_REMEDY);
+                    deletesHelp
+                            ? StoreChecks.SPACE_REMEDY
+                            : "Remove other files from the disk, or enlarge it. Deleting keys cannot free enough.");
         }
     }
 

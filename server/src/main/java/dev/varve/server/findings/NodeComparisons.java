@@ -46,7 +46,7 @@ final class NodeComparisons {
                         + " there, and " + Words.micros(syncMicros(fastest)) + " on " + fastest.node() + ".",
                 MachineChecks.SLOW_DISK_REMEDY + " To replace the disk, start " + slow.node() + " with an empty --data"
                         + " on another one. Until then, writes are slow whenever a majority needs " + slow.node()
-                        + ".");
+                        + ". Reads on " + slow.node() + " can be slow too, so send readers to other nodes.");
     }
 
     /**

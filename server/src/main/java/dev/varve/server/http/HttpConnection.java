@@ -301,12 +301,17 @@ final class HttpConnection extends Connection {
                 sender != null && !refusesSender(error) && keys.stream().allMatch(sender::mayUse));
     }
 
-    /** A backup is as slow as its client asks. Monitoring must not fill the log while it waits for a silent node. */
+    /**
+     * A backup is as slow as its client asks. Monitoring must not fill the log while it waits for a silent node, and
+     * health checks must not fill it during a start.
+     */
     @Override
     protected boolean mayBeSlow(TimedRequest request) {
         Endpoint endpoint = ((Request) request).endpoint();
         return endpoint == null
-                || (endpoint.permission() != Permission.BACKUP && endpoint.permission() != Permission.MONITOR);
+                || (endpoint.permission() != Permission.BACKUP
+                        && endpoint.permission() != Permission.MONITOR
+                        && !ServerEndpoints.isHealthCheck(endpoint));
     }
 
     @Override

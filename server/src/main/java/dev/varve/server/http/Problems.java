@@ -143,7 +143,8 @@ final class Problems {
                 new Problem(
                         ErrorCode.DISK_FULL,
                         sentence(failure),
-                        "Free space on the disk of the data directory; writes then resume automatically.");
+                        "'varve du' shows the largest prefixes, and 'varve del --prefix' deletes one. Or enlarge the"
+                                + " disk of the data directory.");
             case BLOCKED ->
                 new Problem(
                         ErrorCode.STORE_BLOCKED,

@@ -58,6 +58,10 @@ final class ServerEndpoints {
 
     private ServerEndpoints() {}
 
+    static boolean isHealthCheck(Endpoint endpoint) {
+        return endpoint.path().equals(Routes.READYZ) || endpoint.path().equals(Routes.LIVEZ);
+    }
+
     private static void welcome(HttpConnection connection, Request request, byte[] body) {
         if (connection.server().console() && ConsoleEndpoints.isFromBrowser(request)) {
             ConsoleEndpoints.redirect(connection, request);

@@ -38,6 +38,7 @@ class ChecksTest {
         private Instant time = NOW;
         private String fileSystem = "ext4";
         private long freeBytes = 50 * GIB;
+        private long totalBytes = 100 * GIB;
         private long storeBytes = 1 << 20;
         private long syncMicros = 900;
         private long syncs = 15;
@@ -55,7 +56,7 @@ class ChecksTest {
                 "/data",
                 node.fileSystem,
                 node.freeBytes,
-                100 * GIB,
+                node.totalBytes,
                 node.storeBytes,
                 node.syncMicros,
                 node.syncs,
@@ -119,6 +120,39 @@ class ChecksTest {
                     node.storeBytes = 80 * GIB;
                 }))
                 .containsExactly("warning disk-low a");
+    }
+
+    @Test
+    void aSmallDiskNeedsLessFreeSpace() {
+        assertThat(space(180, 200, 12)).isEmpty();
+        assertThat(found(space(40, 200, 150))).containsExactly("warning disk-low a");
+    }
+
+    @Test
+    void deletingKeysIsAdvisedOnlyIfItCanFreeEnough() {
+        assertThat(space(40, 200, 150).getFirst().remedy()).contains("varve del");
+        assertThat(space(1_000, 100_000, 90_000).getFirst().remedy()).contains("varve del");
+        assertThat(space(20, 200, 12).getFirst().remedy()).doesNotContain("varve del");
+        assertThat(space(1_000, 100_000, 12).getFirst().remedy()).doesNotContain("varve del");
+    }
+
+    private static List<Finding> space(long freeMib, long totalMib, long storeMib) {
+        NodeFacts facts = facts("a", node -> {
+            node.freeBytes = freeMib << 20;
+            node.totalBytes = totalMib << 20;
+            node.storeBytes = storeMib << 20;
+        });
+        return MachineChecks.check(facts, false, 10_000);
+    }
+
+    @Test
+    void theManualShowsTheSlowDiskAsItIsReported() throws IOException {
+        Finding slow = NodeComparisons.disks(
+                        List.of(facts("n1", node -> {}), facts("n3", node -> node.syncMicros = 85_000)))
+                .getFirst();
+        assertThat(slow.remedy()).contains("send readers to other nodes");
+        assertThat(manual().replaceAll("\\s+", " ")).contains(slow.remedy());
+        assertThat(Files.readString(Path.of("../docs/reference/cli.md"))).contains(slow.message());
     }
 
     @Test

@@ -68,4 +68,13 @@ class ProblemsTest {
                         .detail())
                 .isEqualTo("Cannot read x.");
     }
+
+    /** The message of the store already says that writing resumes. */
+    @Test
+    void theRemedyForAFullDiskNamesTheCommands() {
+        assertThat(Problems.of(new ServiceException(ServiceException.Kind.DISK_FULL, "full"))
+                        .remedy())
+                .contains("'varve du'", "'varve del --prefix'")
+                .doesNotContain("resume");
+    }
 }
