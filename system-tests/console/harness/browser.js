@@ -21,6 +21,7 @@ function executable() {
 const browser = () => (started ??= library('playwright-core').chromium.launch({
   executablePath: executable(),
   timeout: 3 * PATIENCE_MS,
+  env: { ...process.env, LC_ALL: 'C.UTF-8' }, // Otherwise the name of a download can have only ASCII.
   args: [
     '--disable-gpu', '--disable-quic', '--no-first-run', '--no-proxy-server',
     '--disable-background-networking', '--disable-component-update', '--disable-sync',

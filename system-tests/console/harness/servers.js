@@ -91,10 +91,14 @@ class Server {
     return redisCommands(node.respPort, commands, { secret, ca: this.ca });
   }
 
-  /** Creates a user with rights such as `[{read: 'app/'}]`, and returns a secret. */
+  /** Creates a user with rights such as `[{read: 'app/'}]`, and returns a secret that all nodes know. */
   async addUser(name, rights) {
     await this.call('PUT', `/v1/users/${name}`, { body: { rights } });
-    return (await this.call('POST', `/v1/users/${name}/secrets`)).json().secret;
+    const { secret } = (await this.call('POST', `/v1/users/${name}/secrets`)).json();
+    for (const node of this.nodes.filter((each) => each.running)) {
+      await eventually(async () => (await this.request('GET', '/v1/whoami', { node, secret })).status === 200);
+    }
+    return secret;
   }
 
   /** Returns the node that leads now. */

@@ -86,7 +86,7 @@ test.both('walks the tree with sizes, searches, and goes back', async ({ server,
   await lists(page, ['app/', 'city']);
   await follow(page, 'app/');
   await page.getByRole('row', { name: /^conf\/\s+1\s+2\.0\sKiB$/ }).waitFor();
-  await page.getByRole('row', { name: /^user:2\s+2\sB$/ }).waitFor();
+  await page.getByRole('row', { name: /^user:2\s+12\sB$/ }).waitFor(); // With the key, as for a folder.
   await follow(page, 'user:2');
   await shows(page, '22');
   await shows(await open(new URL(page.url()).hash), '22');

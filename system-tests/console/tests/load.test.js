@@ -52,3 +52,17 @@ test.both('Load shows where the time of a slow request went', async ({ server, o
   await page.keyboard.press('Escape');
   assert.match(await page.evaluate(() => document.activeElement.closest('tr').innerText), /late\/a/);
 });
+
+test('Load does not describe a forwarded write as an election', async ({ open }) => {
+  const page = await open('#/keys');
+  const request = {
+    id: 1, time: '2026-01-01T00:00:00Z', micros: 200_000, operation: 'SET', outcome: 'ok',
+    stages: [{ stage: 'leader', micros: 200_000 }],
+  };
+  await page.route(/admin\/slow/, (route) => route.fulfill({
+    json: { nodes: [{ node: 'node1', thresholdMicros: 100_000, requests: [request] }], missing: [] },
+  }));
+  await page.getByRole('link', { name: 'Load' }).click();
+
+  await page.getByText('waiting for the leader').waitFor();
+});

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { assertAccessible, eventually, test } from '../harness/index.js';
 
+/** The answer of a single server whose history has one time. */
+const history = (values) => ({ missing: [], nodes: [{
+  node: 'node1', times: [1798020000],
+  series: Object.entries(values).map(([name, value]) => ({ name, values: [value] })),
+}] });
+
 test.both('Overview shows health, charts, nodes and findings', async ({ server, open }) => {
   const page = await open();
   const requests = page.locator('section', { hasText: 'Requests per second' });
@@ -11,8 +17,8 @@ test.both('Overview shows health, charts, nodes and findings', async ({ server, 
   await page.waitForRequest(/history.*after=\d+/);
 
   assert.equal(await page.locator('canvas').count(), 9);
-  assert.equal(await page.getByRole('table', { name: 'Nodes' }).getByRole('row').count(), server.nodes.length + 1);
   await eventually(async () => {
+    assert.equal(await page.getByRole('table', { name: 'Nodes' }).getByRole('row').count(), server.nodes.length + 1);
     const { findings } = await server.json('/v1/admin/findings?nodes=all');
     assert.equal(await page.locator('.finding').count(), findings.length);
     assert.equal(/is healthy/.test(await page.locator('.health').innerText()),
@@ -36,6 +42,43 @@ test('the worst finding is the first sentence of Overview, and has its remedy', 
   await page.getByRole('status').getByText(finding.message).waitFor();
   await page.getByRole('button', { name: 'Show the remedy' }).press('Enter');
   assert.deepEqual(await page.locator('.finding code').allInnerTexts(), ['iostat -x 1']);
+});
+
+test('Overview names a flooded key and its senders, while the flood lasts', async ({ server, open }) => {
+  const page = await open('#/cluster');
+  let requests = 1000;
+  const load = (name, reads) => ({ ...name, reads, writes: 0, readBytes: 0, writtenBytes: 0 });
+  let key = { name: 'hot/<i>' };
+  await page.route(/admin\/history/, (route) => route.fulfill({ json: history({ requests }) }));
+  await page.route(/admin\/top/, (route) => route.fulfill({ json: { missing: [], nodes: [{ node: 'node1', windows: [{
+    ...load({ coveredMillis: 10_000 }, 10_000), keys: [load({ name: 'cold' }, 300), load(key, 9700)],
+    users: [load({ name: 'app' }, 9800)], clients: [load({ name: '10.0.0.7' }, 9900)],
+  }] }] } }));
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await page.getByText('The key hot/<i> gets 97 % of all requests. Busiest user: app. Busiest client: 10.0.0.7.')
+    .waitFor();
+
+  key = { hidden: true };
+  await page.reload();
+  const note = page.getByText('A key that you may not read gets 97 % of all requests.');
+  await note.waitFor();
+  assert.equal(await note.getByRole('link', { name: 'Show the load' }).evaluate((a) => a.href),
+    `${server.url}/console/#/load`);
+  requests = 0;
+  await note.waitFor({ state: 'hidden' });
+});
+
+test('Overview and Cluster show the lag that a node reports itself', async ({ server, open }) => {
+  const page = await open('#/keys');
+  const cluster = await server.json('/v1/cluster');
+  cluster.members[0].lag = 10;
+  await page.route(/v1\/cluster\?/, (route) => route.fulfill({ json: cluster }));
+  await page.route(/admin\/history/, (route) => route.fulfill({ json: history({ lag: 777 }) }));
+
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await page.getByRole('table', { name: 'Nodes' }).getByRole('cell', { name: '777', exact: true }).waitFor();
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await page.getByRole('list', { name: 'Nodes' }).getByText('777', { exact: true }).waitFor();
 });
 
 test.cluster('Overview names a follower that has stopped, until it is back', async ({ server, open }) => {

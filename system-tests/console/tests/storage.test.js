@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { assertAccessible, eventually, test } from '../harness/index.js';
 
 const names = (page) => page.getByRole('table', { name: 'Space by prefix' }).getByRole('link');
@@ -36,10 +37,23 @@ test('Storage guesses the separator, and offers the prefixes that the user may r
 
   const secret = await server.addUser('max', [{ monitor: true }, { read: 'user:' }]);
   const limited = await open('#/storage', { secret });
-  await limited.getByText('Counting this prefix needs the right read').waitFor();
+  await limited.getByText('You may not read all keys here. Choose a prefix that you may read:').waitFor();
+  await limited.getByRole('row', { name: /^node1 ≤.* ≥/ }).waitFor();
   await limited.getByText('A scrub needs the right admin').waitFor();
   await limited.getByRole('link', { name: 'user:' }).click();
   await lists(limited, ['1', '2']);
+});
+
+test('Storage shows overwritten values as dead bytes', async ({ server, open }) => {
+  for (let i = 0; i < 4; i++) await server.put('counter', randomBytes(2041));
+  const page = await open('#/storage');
+  const cells = page.getByRole('table', { name: 'Live and dead bytes' }).getByRole('cell');
+  await eventually(async () => {
+    await page.getByRole('button', { name: 'Count again' }).click(); // The size of the files is a sample.
+    const [, live, dead] = await cells.allTextContents();
+    assert.match(live, /^2\.0\sKiB$/);
+    assert.match(dead, /^[\d.,]+\s[KM]iB$/);
+  });
 });
 
 test.both('Storage starts a scrub', async ({ server, open }) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { openDialog, press, submit } from '../harness/actions.js';
-import { eventually, test } from '../harness/index.js';
+import { escaped, eventually, test } from '../harness/index.js';
 
 const PNG = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAChwGA60e6kgAAAABJRU5ErkJggg==', 'base64');
@@ -91,4 +91,14 @@ test.both('a large value is shown cut, and never saved cut', async ({ server, op
   await submit(dialog, 'Save');
   assert.deepEqual(await server.get('large'), PNG);
   assert.ok(await server.redis('PTTL', 'large') > 0);
+});
+
+test('a download is named after the last part of its key', async ({ server, open }) => {
+  const names = { 'a/日本語': '日本語', 'a/a b+c.txt': 'a b+c.txt', 'a/.x:y\0': 'x_y_x00' };
+  await server.putAll(Object.keys(names).map((key) => [key, 'x']));
+  for (const [key, name] of Object.entries(names)) {
+    const page = await open(`#/keys?key=${escaped(key)}`);
+    const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Download')]);
+    assert.equal(download.suggestedFilename(), name);
+  }
 });

@@ -1,6 +1,6 @@
 // What several pages say about nodes.
 import { h } from './dom.js';
-import { duration } from './format.js';
+import { count, duration } from './format.js';
 import { badge, note } from './ui.js';
 /** @import { Cluster, Finding, Member, Reports } from './answers.js' */
 
@@ -22,6 +22,12 @@ export function role(cluster, member) {
   if (!member.voter) return badge('', member.learner ? 'learner' : 'joining');
   return badge(member.role === 'follower' ? '' : 'warn', member.role);
 }
+
+/**
+ * A node's own figure, if it answers. Other nodes know only an earlier position, and overstate the lag under load.
+ * @param {import('./history.js').History} history @param {Member} m
+ */
+export const lag = (history, m) => (m.reachable && history.times[0] ? count(history.last(m.id).lag ?? m.lag) : '–');
 
 /** @param {Reports<unknown>['missing']} missing */
 export const absent = (missing) => missing.length > 0 && note('warn', 'No data from ', missing.map(({ node, reason }) =>

@@ -2,7 +2,8 @@
 import { json } from '../lib/api.js';
 import { h, render } from '../lib/dom.js';
 import { count, dateTime, plural, relative, size } from '../lib/format.js';
-import { bar, findings, known, micros, role, tone } from '../lib/nodes.js';
+import { History } from '../lib/history.js';
+import { bar, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
 import { may, needs } from '../lib/session.js';
 import { badge, button, card, dialog, empty, facts, field, note, problem, table, toast } from '../lib/ui.js';
 /** @import { Cluster, Comparison, Findings, Member } from '../lib/answers.js' */
@@ -32,6 +33,7 @@ export function show(view) {
   /** @type {Cluster | undefined} */
   let cluster;
   let changed = 0;
+  const history = new History(view);
 
   /** @param {Parameters<typeof dialog>[0]} options @param {string} done */
   async function act(options, done) {
@@ -82,7 +84,7 @@ export function show(view) {
     return h('li', { key: m.id, class: m.id === c.leader ? 'leader' : m.reachable ? '' : 'away' }, h('div', 'card',
       h('div', null, h('div', 'head', h('h2', null, m.id), role(c, m)),
         h('small', null, m.http, m.id === c.node && ' · serves this console')),
-      facts([['Lag', m.reachable ? count(m.lag) : '–'], ['Fsync', known(syncMicros, micros)],
+      facts([['Lag', lag(history, m)], ['Fsync', known(syncMicros, micros)],
         ['Version', m.version ?? '–']]),
       !!totalBytes && h('div', null, bar([1 - Number(freeBytes) / totalBytes, 0]),
         h('small', null, `Disk: ${size(Number(freeBytes))} free of ${size(totalBytes)}`)),
@@ -129,7 +131,7 @@ export function show(view) {
     if (cluster?.cluster && !compared.firstChild) drawCompared(comparison(await view.get('v1/cluster/digests')));
   }, () => (Date.now() - changed < 6000 ? 500 : 3000));
   view.poll(async () => {
-    found = await view.get('v1/admin/findings', { nodes: 'all' });
+    [found] = await Promise.all([view.get('v1/admin/findings', { nodes: 'all' }), history.refresh()]);
     draw();
   }, 10000);
 }

@@ -4,38 +4,23 @@ import { dot } from '../lib/chart.js';
 import { h, render } from '../lib/dom.js';
 import { count, dateTime, decimal, percent, size } from '../lib/format.js';
 import { absent, bar, micros } from '../lib/nodes.js';
+import { NUMBERS, rates } from '../lib/rates.js';
 import { may } from '../lib/session.js';
 import { amount, badge, button, card, dialog, empty, facts, table } from '../lib/ui.js';
 import { href } from '../lib/view.js';
-/** @import { Busy, BusyList, Load, Reports, Slow, SlowRequest, Top } from '../lib/answers.js' */
+/** @import { BusyList, Load, Reports, Slow, SlowRequest, Top } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
 /** The words and the colour of each stage. @type {Record<string, [string, number]>} */
 const STAGES = {
-  reading: ['reading the request', 5], memory: ['waiting for memory', 6], leader: ['waiting for a leader', 7],
+  reading: ['reading the request', 5], memory: ['waiting for memory', 6], leader: ['waiting for the leader', 7],
   key: ['waiting for other writes of the key', 3], disk: ['waiting for the disk', 1],
   replicas: ['waiting for replicas', 2], pacing: ['write pacing', 8], sending: ['sending the answer', 0],
   other: ['other work', 4],
 };
 /** @param {{stage: string}} s */
 const stage = (s) => STAGES[s.stage] ?? [s.stage, 4];
-const NUMBERS = /** @type {const} */ (['reads', 'writes', 'readBytes', 'writtenBytes']);
-
-/** Adds up the rates of the nodes. @param {Top['windows']} windows @param {BusyList} [list] */
-function rates(windows, list) {
-  /** @type {Map<string, Busy & {id: string}>} */
-  const sums = new Map();
-  for (const window of windows) {
-    for (const entry of list ? window[list] : [/** @type {Busy} */ (window)]) {
-      const id = entry.hidden ? `hidden ${sums.size}` : JSON.stringify([entry.name, entry.name64]);
-      const sum = sums.get(id) ?? { ...entry, id, reads: 0, writes: 0, readBytes: 0, writtenBytes: 0 };
-      for (const n of NUMBERS) sum[n] += entry[n] * 1000 / Math.max(1, window.coveredMillis);
-      sums.set(id, sum);
-    }
-  }
-  return [...sums.values()];
-}
 
 /** @param {any} entry @param {string} name of its member @param {string} [kind] the parameter of the page Keys */
 function named(entry, name, kind) {

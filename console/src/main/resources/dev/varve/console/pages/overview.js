@@ -1,11 +1,13 @@
 // Overview: health, charts, nodes and findings.
+import { member } from '../lib/bytes.js';
 import { chart } from '../lib/chart.js';
 import { h, render } from '../lib/dom.js';
 import { count, decimal, duration, percent, plural, size } from '../lib/format.js';
 import { History } from '../lib/history.js';
-import { absent, findings, known, micros, role, tone } from '../lib/nodes.js';
-import { card, empty, table } from '../lib/ui.js';
-/** @import { Cluster, Finding, Findings } from '../lib/answers.js' */
+import { absent, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
+import { rates } from '../lib/rates.js';
+import { card, empty, note, table } from '../lib/ui.js';
+/** @import { Cluster, Finding, Findings, Reports, Top } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
@@ -25,7 +27,7 @@ const CHARTS = [
   ['Fsync, p99', time, 0.001, 'fsyncP99'],
   ['Lag in log entries', count, 4, 'lag'],
   ['Connections', count, 4, 'connections'],
-  ['Data on disk', size, 4096, { Live: 'liveBytes', Files: 'fileBytes' }],
+  ['Data on disk', size, 4096, 'fileBytes'],
   ['Memory', size, 4096, 'residentBytes'],
   ['Processor', percent, 0.2, 'processor'],
 ];
@@ -41,9 +43,23 @@ function health({ cluster, leader, members }, found) {
     : 'The server is healthy.'];
 }
 
+/** The requests per second of a flooded key, as in `varve top`. */
+const FLOOD = 100;
+
+/** @param {Reports<Top>} top */
+function flood({ nodes }) {
+  const windows = nodes.map((n) => n.windows[0]);
+  const [all, key, user, client] = /** @type {const} */ ([undefined, 'keys', 'users', 'clients']).map((list) =>
+    rates(windows, list).map((e) => ({ n: e.reads + e.writes, name: member(e, 'name') })).sort((a, b) => b.n - a.n)[0]);
+  return key?.n >= Math.max(FLOOD, 0.3 * all.n) && note('warn',
+    key.name ? ['The key ', key.name] : 'A key that you may not read',
+    ` gets ${percent(Math.min(1, key.n / all.n))} of all requests. `, user && ['Busiest user: ', user.name, '. '],
+    client && ['Busiest client: ', client.name, '. '], h('a', { href: '#/load' }, 'Show the load'));
+}
+
 /** @param {import('../lib/view.js').View} view */
 export function show(view) {
-  const [top, bottom] = [h('div', 'stack'), h('div', 'stack')];
+  const [top, flooded, bottom] = [h('div', 'stack'), h('div', 'stack'), h('div', 'stack')];
   const charts = CHARTS.map(([title, format, least]) => chart(title, format, view.signal, least));
   const histories = [new History(view), new History(view, true)];
   const history = () => histories[+(view.text('period') === '1d')];
@@ -51,7 +67,8 @@ export function show(view) {
   let cluster;
   /** @type {Findings | undefined} */
   let found;
-  view.root.append(top, h('div', 'grid charts', charts.map((c) => c.element)), bottom);
+  let waited = true;
+  view.root.append(top, flooded, h('div', 'grid charts', charts.map((c) => c.element)), bottom);
 
   function describe() {
     const [c, f, past] = [cluster, found, history()];
@@ -68,7 +85,7 @@ export function show(view) {
       ['Role', (m) => role(c, m)],
       ['Version', (m) => m.version, 'wide'],
       ['Requests', (m) => known(past.last(m.id).requests, (n) => `${decimal(n)}\xa0/s`), 'num wide'],
-      ['Lag', (m) => (m.reachable ? count(m.lag) : '–'), 'num wide'],
+      ['Lag', (m) => lag(past, m), 'num wide'],
       ['Fsync', (m) => known(measured(m.id)?.syncMicros, micros), 'num'],
       ['Free disk', (m) => known(measured(m.id)?.freeBytes, size), 'num'],
     ], c.members, (m) => m.id)),
@@ -93,6 +110,10 @@ export function show(view) {
     await history().refresh();
     draw();
     if (history().missing.length !== length) check();
+    const busy = [...history().nodes.keys()].reduce((n, id) => n + (history().last(id).requests ?? 0), 0) >= FLOOD;
+    waited = !busy || !waited; // Every second time, and only under load.
+    if (!busy) render(flooded);
+    else if (!waited) render(flooded, flood(await view.get('v1/admin/top', { nodes: 'all' })));
   }, () => (history().day ? 30000 : 5000));
   const check = view.poll(async () => {
     [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);

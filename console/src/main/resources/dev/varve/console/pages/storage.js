@@ -2,7 +2,7 @@
 import { json } from '../lib/api.js';
 import { dot } from '../lib/chart.js';
 import { h, render } from '../lib/dom.js';
-import { count, plural, size } from '../lib/format.js';
+import { count, dateTime, plural, size } from '../lib/format.js';
 import { History } from '../lib/history.js';
 import { absent, bar, findings, known, tone } from '../lib/nodes.js';
 import { may, needs } from '../lib/session.js';
@@ -13,27 +13,37 @@ import { space } from './storage/space.js';
 
 export const right = 'monitor';
 
-/** @param {History} history */
-function disks(history) {
+/** @typedef {{bytes: number, time: string, files: Record<string, number | null>}} Count */
+
+/** `liveBytes` includes old values, so a count is better. @param {History} history @param {Count} [all] */
+function disks(history, all) {
   const rows = [...history.nodes.keys()].map((node) => {
-    const { liveBytes: live, fileBytes: files, freeBytes: free } = history.last(node);
-    return { node, live, free, dead: typeof files === 'number' ? Math.max(0, files - Number(live)) : null };
+    const { liveBytes, fileBytes, freeBytes: free } = history.last(node);
+    const [live, files] = all ? [all.bytes, all.files[node] ??= fileBytes] : [liveBytes, fileBytes];
+    return { node, live, free, dead: files ? Math.max(0, files - Number(live)) : files };
   });
+  const bound = (/** @type {string} */ sign) => (/** @type {number} */ n) => (all ? '' : sign) + size(n);
   const most = Math.max(1, ...rows.map((r) => (r.live ?? 0) + (r.dead ?? 0)));
   return card('Live and dead bytes',
     h('div', 'legend', h('span', null, dot(0), 'Live'), h('span', null, dot(4), 'Dead')),
     absent(history.missing), table('Live and dead bytes', [
       ['Node', (r) => [r.node, bar([Number(r.live) / most, 0], [Number(r.dead) / most, 4])], 'name'],
-      ['Live', (r) => known(r.live, size), 'num'], ['Dead', (r) => known(r.dead, size), 'num'],
+      ['Live', (r) => known(r.live, bound('≤ ')), 'num'],
+      ['Dead', (r) => known(r.dead, bound('≥ ')), 'num'],
       ['Free disk', (r) => known(r.free, size), 'num']], rows, (r) => r.node),
-    h('small', null, 'Dead bytes are the files minus the live data. The server reclaims them by itself.'));
+    h('small', null, all ? `As counted at ${all.time}.` : 'Without a count of all keys, Live includes old values.',
+      ' Dead bytes are the rest of the files: old values and log. The server reclaims them by itself.'));
 }
 
 /** @param {import('../lib/view.js').View} view */
 export function show(view) {
   const [warnings, files, damage] = [h('div', 'stack'), h('div', 'grid'), h('div', 'grid')];
   const history = new History(view);
-  const [prefixes, restorable] = [space(view), backups(view)];
+  /** @type {Count | undefined} */
+  let all;
+  const prefixes = space(view, ({ bytes }) => history.refresh().then(() =>
+    render(files, disks(history, all = { bytes, time: dateTime(Date.now()).slice(11), files: {} })), () => {}));
+  const restorable = backups(view);
   view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage), restorable.element);
   view.onchange = () => {
     prefixes.update();
@@ -61,7 +71,7 @@ export function show(view) {
   }, () => (running ? 1000 : 10000));
   view.poll(async () => {
     await history.refresh();
-    render(files, disks(history));
+    render(files, disks(history, all));
     /** @type {Findings} */
     const found = await view.get('v1/admin/findings', { nodes: 'all' });
     const list = found.findings.filter((f) => tone(f) && /^disk|damage|backup|archive/.test(f.id));

@@ -28,7 +28,7 @@ export async function readString(key, limit) {
 
 /** @param {Bytes} key */
 export const fileName = (key) =>
-  escaped(key).replace(/.*\//, '').replace(/[^\w.-]+/g, '_').slice(-100).replace(/^[.-]+/, '') || 'value';
+  escaped(key).replace(/.*\//, '').replace(/[\\<>:"|?*]+/g, '_').slice(-100).replace(/^[.-]+/, '') || 'value';
 
 /** @param {any} bytes @param {string} name */
 export const fileOf = (bytes, name, type = 'application/octet-stream') => new File([bytes], name, { type });

@@ -41,7 +41,7 @@ export function tree(view, root) {
     const isKey = 'bytes' in entry;
     const name = bytes.length > folder.length ? bytes.subarray(folder.length) : bytes;
     const database = !isKey && DATABASE.exec(raw(bytes));
-    const sized = isKey ? entry : usage.folders?.get(raw(bytes));
+    const sized = isKey ? { ...entry, bytes: entry.bytes + bytes.length } : usage.folders?.get(raw(bytes));
     const about = sized?.estimated ? '≈' : '';
     const href = view.href(isKey ? { prefix, key: bytes, items: null, as: null } : { ...STEP, prefix: bytes });
     const current = isKey && same(bytes, view.bytes('key') ?? NONE);

@@ -64,7 +64,7 @@ export function value(view, root, changed) {
     const database = DATABASE.exec(raw(key));
     const [name, item] = type ? TYPES[type] : ['string'];
     const remove = async () => await deleteKey(key) && location.replace(closed);
-    return [facts([['Type', name], ['Size', type ? plural(entry.size ?? 0, item) : size(entry.bytes)],
+    return [facts([['Type', name], type ? ['Size', plural(entry.size ?? 0, item)] : ['Value', size(entry.bytes)],
       ['Time left', ttl ? duration(parseInt(ttl)) : 'no expiry'], database !== null && ['Redis database', database[1]],
       ['Revision', h('span', 'mono', entry.revision)]]),
     may('write', key) ? h('div', 'row', !type && action('Edit', () => edit(key, false)),

@@ -31,8 +31,8 @@ function tiles(sizes, box, aspect) {
 /** @param {Space} s @param {string} text */
 const about = (s, text) => (s.estimated ? `≈ ${text}` : text);
 
-/** @param {import('../../lib/view.js').View} view */
-export function space(view) {
+/** @param {import('../../lib/view.js').View} view @param {(all: Usage) => void} total gets each count of all keys */
+export function space(view, total) {
   const element = h('div', 'stack');
   const wanted = () => view.href({ at: null });
   let counted = '';
@@ -86,8 +86,9 @@ export function space(view) {
         .map((a) => /** @type {HTMLElement} */ (a)).pop()?.focus();
     };
     if (!may('read', prefix)) {
-      return draw([needs('read', 'Counting this prefix'), h('p', 'row', prefixes('read').map((p) =>
-        h('a', { class: 'mono', href: view.href({ prefix: p }) }, toBytes(p))))]);
+      const own = prefixes('read').map((p) => h('a', { class: 'mono', href: view.href({ prefix: p }) }, toBytes(p)));
+      return draw(own.length ? [note('', 'You may not read all keys here. Choose a prefix that you may read:'),
+        h('p', 'row', own)] : needs('read', 'Counting keys'));
     }
     if (!element.firstChild) draw(empty('Counting…'));
     else element.classList.add('stale');
@@ -102,6 +103,7 @@ export function space(view) {
       separator = ':';
       usage = await ask();
     }
+    if (!prefix.length && usage.complete) total(usage);
     if (asked !== wanted()) return;
     draw(usage.keys || !usage.complete ? content(prefix, separator, usage)
       : prefix.length ? empty('No key has this prefix.') : [empty('The store is empty. Put the first key:'), commands({
