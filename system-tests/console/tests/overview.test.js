@@ -64,6 +64,7 @@ test('Overview names a flooded key and its senders, while the flood lasts', asyn
   await note.waitFor();
   assert.equal(await note.getByRole('link', { name: 'Show the load' }).evaluate((a) => a.href),
     `${server.url}/console/#/load`);
+  await assertAccessible(page);
   requests = 0;
   await note.waitFor({ state: 'hidden' });
 });
