@@ -98,27 +98,10 @@ public final class Memtable {
     private final KeyDigests digests;
     private final int[] path = new int[MAX_HEIGHT];
 
-    /** Digests of the keys that will be added next. */
-    private final long[] expected = new long[EXPECTED_MAX];
-
-    /**
-     * Results of {@link #fetch}: for each level and each of the first {@link #fetchedCount} expected keys, the last
-     * node before the key, or an earlier one.
-     */
-    private final int[] fetched = new int[MAX_HEIGHT * EXPECTED_MAX];
-
-    /** The searches of {@link #fetch} that go on: the present node, and the place in {@link #fetched}. */
-    private final long[] searches = new long[EXPECTED_MAX];
+    private final FetchedPaths fetched;
 
     /** The number of levels that have nodes; at least 1. */
     private int levels = 1;
-
-    private int fetchedLevels;
-
-    private int fetchedCount;
-
-    /** Number of fetched keys that have been added or skipped. */
-    private int fetchedUsed;
 
     /** Updated before a write becomes visible, so that every reader that may see the entry sees its bits. */
     private final long[] filter;
@@ -162,6 +145,7 @@ public final class Memtable {
         this.memory = memory;
         this.buffer = memory.asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
         this.digests = digests;
+        this.fetched = new FetchedPaths(buffer);
         this.filter = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / FILTERED_BYTES))];
         long head = HEAD * 8L;
         for (int level = 0; level < MAX_HEIGHT; level++) {
@@ -183,7 +167,7 @@ public final class Memtable {
         return 8 * (HEAD + 1 + MAX_HEIGHT) + 2 * KEY + keyLength + inlineBytes + Long.BYTES;
     }
 
-    private static long linkAt(int node, int level) {
+    static long linkAt(int node, int level) {
         return 8L * (node - level - 1);
     }
 
@@ -193,48 +177,12 @@ public final class Memtable {
      * @param number index of the key: 0 to {@link #EXPECTED_MAX} - 1
      */
     public void expect(int number, byte[] indexKey, int keyLength) {
-        expected[number] = digests.of(indexKey, keyLength);
-        fetchedCount = 0;
+        fetched.expect(number, digests.of(indexKey, keyLength));
     }
 
-    /**
-     * Searches the places of the first {@code count} expected keys. Keys that are then added in this order start from
-     * there. The searches take turns, each at its own level, so that their cache misses overlap (Kocberber, Falsafi,
-     * Grot, "Asynchronous memory access chaining", 2015).
-     */
+    /** Searches the places of the first expected keys. Keys that are then added in this order start from there. */
     public void fetch(int count) {
-        for (int i = 0; i < count; i++) {
-            searches[i] = (long) HEAD << 32 | (levels - 1) * EXPECTED_MAX + i;
-        }
-        // The loop has no branch that depends on a link: a mispredicted one would wait for its miss.
-        for (int open = count, kept; open > 0; open = kept) {
-            kept = 0;
-            for (int i = 0; i < open; i++) {
-                int node = (int) (searches[i] >>> 32);
-                int place = (int) searches[i];
-                fetched[place] = node;
-                long link = buffer.getLong((int) linkAt(node, place / EXPECTED_MAX));
-                int ahead = (int) (((link >> NODE_BITS) - expected[place % EXPECTED_MAX] & (link | -link)) >> 63);
-                node = (node & ~ahead) | ((int) link & NODE_MASK & ahead);
-                place -= EXPECTED_MAX & ~ahead;
-                searches[kept] = (long) node << 32 | Integer.toUnsignedLong(place);
-                kept += ~place >>> 31;
-            }
-        }
-        fetchedLevels = levels;
-        fetchedCount = count;
-        fetchedUsed = 0;
-    }
-
-    /** Index of the next fetched key with this digest; negative if there is none. */
-    private int nextFetched(long digest) {
-        while (fetchedUsed < fetchedCount) {
-            int number = fetchedUsed++;
-            if (expected[number] == digest) {
-                return number;
-            }
-        }
-        return -1;
+        fetched.fetch(count, levels);
     }
 
     /**
@@ -398,10 +346,10 @@ public final class Memtable {
 
     /** Fills {@link #path} with the last node before the given place, at least on the levels below a height. */
     private void findPath(long digest, long head, byte[] indexKey, int keyLength, long revision, int height) {
-        int number = nextFetched(digest);
+        int number = fetched.next(digest);
         int found = 0;
         for (; number >= 0 && found < height; found++) {
-            path[found] = fetchedNode(number, found);
+            path[found] = fetched.node(number, found);
             if (isBelow(link(path[found], found), digest, head, indexKey, keyLength, revision)) {
                 break;
             }
@@ -413,7 +361,7 @@ public final class Memtable {
         // the search moves on from there.
         int node = HEAD;
         for (int level = Math.max(levels, height) - 1; level >= 0; level--) {
-            node = number < 0 ? node : fetchedNode(number, level);
+            node = number < 0 ? node : fetched.node(number, level);
             long link = link(node, level);
             while (isBelow(link, digest, head, indexKey, keyLength, revision)) {
                 node = (int) link & NODE_MASK;
@@ -422,10 +370,6 @@ public final class Memtable {
             }
             path[level] = node;
         }
-    }
-
-    private int fetchedNode(int number, int level) {
-        return level < fetchedLevels ? fetched[level * EXPECTED_MAX + number] : HEAD;
     }
 
     /** The last node before (key, revision), or the head. */

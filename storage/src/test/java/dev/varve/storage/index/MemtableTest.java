@@ -202,6 +202,18 @@ class MemtableTest {
         }
         assertThat(ascending(memtable)).isEqualTo(ascending(unfetched));
         assertThat(descending(memtable)).isEqualTo(ascending(unfetched).reversed());
+        for (int level = 1; level < Memtable.MAX_HEIGHT; level++) {
+            assertThat(nodes(memtable, level)).as("level %d", level).isEqualTo(nodes(unfetched, level));
+        }
+    }
+
+    /** Memtables with the same additions have the same nodes at the same addresses. */
+    private static List<Integer> nodes(Memtable memtable, int level) {
+        List<Integer> nodes = new ArrayList<>();
+        for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
+            nodes.add(node);
+        }
+        return nodes;
     }
 
     /** It takes less than a second, or, if each key passes those before it one by one, many minutes. */
