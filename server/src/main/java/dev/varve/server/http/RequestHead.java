@@ -14,6 +14,7 @@ import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
+import io.netty.util.AsciiString;
 import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -57,7 +58,12 @@ record RequestHead(
         @Nullable String bodyChanger) {
 
     private static final String REMEDY = "Send a valid HTTP/1.1 request (RFC 9112). The connection is closed.";
-    private static final String FETCH_SITE = "Sec-Fetch-Site";
+
+    // Each request is searched for these names. An AsciiString remembers its hash.
+    private static final AsciiString FETCH_SITE = AsciiString.cached("Sec-Fetch-Site");
+    private static final AsciiString IDEMPOTENCY_KEY = AsciiString.cached(Headers.IDEMPOTENCY_KEY);
+    private static final AsciiString MIN_REVISION = AsciiString.cached(Headers.MIN_REVISION);
+
     private static final String REQUESTED_WITH = "X-Requested-With";
 
     /**
@@ -89,11 +95,11 @@ record RequestHead(
                 contentLength,
                 continueExpected && contentLength != 0,
                 accept(headers),
-                only(headers, Headers.IDEMPOTENCY_KEY),
+                only(headers, IDEMPOTENCY_KEY),
                 Conditions.of(headers),
                 only(headers, HttpHeaderNames.RANGE),
                 authorization(headers),
-                only(headers, Headers.MIN_REVISION),
+                only(headers, MIN_REVISION),
                 isFromOtherSite(headers),
                 bodyChanger(headers));
     }

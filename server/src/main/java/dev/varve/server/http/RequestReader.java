@@ -23,6 +23,9 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     private static final byte[] NO_BYTES = new byte[0];
 
+    /** A longer {@code Host} is not remembered, since an idle connection would keep it. */
+    private static final int HOST_CHARACTERS_MAX = 64;
+
     private final HttpConnection connection;
     private final ServerContext server;
     private final RequestDecoder decoder;
@@ -31,6 +34,9 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     private @Nullable Request request;
     private @Nullable RequestBody body;
     private @Nullable Problem problemBehindBody;
+
+    /** The last {@code Host} that has passed the check. A client mostly repeats it. */
+    private @Nullable String acceptedHost;
 
     RequestReader(HttpConnection connection) {
         super(connection);
@@ -137,7 +143,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         }
         Request understood;
         try {
-            server.hostCheck().check(decoded.headers().get(HttpHeaderNames.HOST), connection.encrypted());
+            checkHost(decoded.headers().get(HttpHeaderNames.HOST));
             understood = Request.of(head, now, connection.requestNanos(), server.limits(), connection.authentication());
         } catch (ProblemException e) {
             refuseBeforeBody(head, refused(head, now), e.problem());
@@ -280,5 +286,12 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     protected void abandon() {
         problemBehindBody = null;
         super.abandon();
+    }
+
+    private void checkHost(@Nullable String host) {
+        if (host != null && !host.equals(acceptedHost)) {
+            server.hostCheck().check(host, connection.encrypted());
+            acceptedHost = host.length() <= HOST_CHARACTERS_MAX ? host : null;
+        }
     }
 }

@@ -2,10 +2,13 @@ package dev.varve.server.net;
 
 import dev.varve.server.metrics.LoopMetrics;
 import io.netty.channel.EventLoop;
+import io.netty.channel.IoHandler;
+import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.ThreadAwareExecutor;
 import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.HashMap;
@@ -28,11 +31,23 @@ public final class EventLoops {
     private final List<Port> ports = new CopyOnWriteArrayList<>();
     private final EventLoop timer;
 
+    /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
+    private static final class Handlers implements IoHandlerFactory {
+        @Override
+        public IoHandler newHandler(ThreadAwareExecutor executor) {
+            return NioIoHandler.newFactory().newHandler(executor);
+        }
+
+        @Override
+        public boolean isChangingThreadSupported() {
+            return false;
+        }
+    }
+
     /** Starts the threads. */
     public EventLoops(NetworkContext network, int count) {
         this.network = network;
-        group = new MultiThreadIoEventLoopGroup(
-                count, new DefaultThreadFactory("varve-http", true), NioIoHandler.newFactory());
+        group = new MultiThreadIoEventLoopGroup(count, new DefaultThreadFactory("varve-http", true), new Handlers());
         for (EventExecutor executor : group) {
             loops.put(executor, new EventLoopContext(network, (EventLoop) executor));
         }
