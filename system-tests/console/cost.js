@@ -9,11 +9,12 @@ import { VIEWS } from './harness/views.js';
 
 const { values, positionals } = readCommandLine(`Usage: bench/console [OPTION]... [PAGE]...
 Prints the processor time of an idle server with 45,000 keys: without a console, and with every PAGE (default: all) open
-in Chromium. The first seconds of a page, in which it loads, are not counted. Needs Linux.
+in Chromium. The two take turns, because the compiler of the JVM takes less and less time. The first seconds of a page,
+in which it loads, are not counted. Needs Linux.
 
   --cluster        measures three nodes with users and TLS. The first node serves the console
-  --seconds N      the length of each measurement. Default: 60
-  --warm-up N      the seconds for which all pages are open before. Default: 60`, {
+  --seconds N      the length of each measurement. Default: 30
+  --warm-up N      the seconds for which all pages are open before. Default: 300`, {
   cluster: { type: 'boolean' },
   seconds: { type: 'string' },
   'warm-up': { type: 'string' },
@@ -38,29 +39,32 @@ const open = (view) => openTab(server.url, view.address, faults, { secret: serve
 async function measure() {
   await sleep(LOADING_MS);
   const [start, before] = [performance.now(), server.nodes.map(processorSeconds)];
-  await sleep(1000 * Number(values.seconds ?? 60));
+  await sleep(1000 * Number(values.seconds ?? 30));
   const seconds = (performance.now() - start) / 1000;
   return server.nodes.map((node, i) => 100 * (processorSeconds(node) - before[i]) / seconds);
 }
 
 const tabs = [];
 for (const view of views) tabs.push(await open(view));
-await sleep(1000 * Number(values['warm-up'] ?? 60));
+await sleep(1000 * Number(values['warm-up'] ?? 300));
 for (const page of tabs) await page.context().close();
 
 const row = (name, cells) => console.log(name.padEnd(12) + cells.map((cell) => cell.padStart(18)).join(''));
-console.log('Percent of one processor, and in brackets the difference from the first row');
+console.log('Percent of one processor. In brackets: the difference from the mean of "none" before and after the page');
 row('page', server.nodes.map(({ id }) => id));
-const idle = await measure();
-const report = (name, shares) => row(name, shares.map((share, i) =>
-  `${share.toFixed(2)} (${share < idle[i] ? '' : '+'}${(share - idle[i]).toFixed(2)})`));
-report('none', idle);
+const percent = (shares) => shares.map((share) => share.toFixed(2));
+let before = await measure();
+row('none', percent(before));
 for (const view of views) {
   const page = await open(view);
-  report(view.name, await measure());
+  const shares = await measure();
   await page.context().close();
+  const after = await measure();
+  const added = percent(shares.map((share, i) => share - (before[i] + after[i]) / 2));
+  row(view.name, percent(shares).map((share, i) => `${share} (${added[i]})`));
+  row('none', percent(after));
+  before = after;
 }
-report('none, again', await measure());
 
 await closeBrowser();
 await server.stop();

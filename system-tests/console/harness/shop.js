@@ -66,7 +66,9 @@ export async function fillShop(server, scale) {
 export async function reportBackups(server) {
   const ago = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
   const periods = [{ from: ago(720), to: ago(310) }, { from: ago(270), to: ago(0) }];
-  const body = { backup: ago(6), archive: ago(0), verified: ago(30), periods };
+  const backups = [720, 600, 480, 360, 270, 174, 78, 6]
+    .map((hours, n) => ({ name: `backup-${n}`, time: ago(hours), sizeBytes: 12_000_000, spoiled: false }));
+  const body = { backup: ago(6), archive: ago(0), verified: ago(30), periods, backups };
   for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body });
 }
 

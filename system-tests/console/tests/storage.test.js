@@ -74,11 +74,15 @@ test.both('Storage shows what can be restored, and the command for a moment', as
     { from: '2020-01-01T02:00:00Z', to: '2020-01-03T10:00:00.500Z' },
     { from: '2020-01-05T02:00:00Z', to: '2020-01-06T02:00:00Z' },
   ];
-  for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body: { periods } });
+  const backups = ['2020-01-01T02:00:00Z', '2020-01-04T02:00:00Z', '2020-01-05T02:00:00Z']
+    .map((time, n) => ({ name: `backup-${n}`, time, sizeBytes: 1000, spoiled: n === 1 }));
+  for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body: { periods, backups } });
   const page = await open('#/storage');
   const restores = (time) => page.getByText(`varve restore REPOSITORY --data DIR --to ${time}`).waitFor();
   await restores('2020-01-06T02:00:00');
   assert.equal(await page.locator('.timeline div').count(), 2);
+  assert.equal(await page.locator('.timeline span').count(), 3);
+  assert.equal(await page.locator('.timeline .spoiled').count(), 1);
 
   await page.getByLabel('Moment to restore').fill('2020-01-02T12:30:15');
   await restores('2020-01-02T12:30:15');

@@ -83,6 +83,15 @@ class IntermediariesTest extends SharedServer {
                 .isEqualTo(200);
     }
 
+    @Test
+    void aHostIsCheckedAgainOnTheSameConnection() throws IOException {
+        int port = server.httpAddress().getPort();
+        for (String host : new String[] {"localhost", "evil.example", "evil.example", "localhost", "localhost"}) {
+            Answer answer = client.exchange("GET /livez HTTP/1.1\r\nHost: " + host + ":" + port + "\r\n\r\n");
+            assertThat(answer.status()).as(host).isEqualTo(host.equals("localhost") ? 200 : 403);
+        }
+    }
+
     // ---- Caches ----
 
     @ParameterizedTest
