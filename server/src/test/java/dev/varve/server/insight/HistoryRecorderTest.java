@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 /** The history, with a clock and with counters that the test sets. */
 class HistoryRecorderTest {
 
-    /** The begin of a minute. */
+    /** The start of a minute. */
     private static final long START = 1_798_020_000L;
 
     private final HistoryRecorder recorder = new HistoryRecorder();
