@@ -68,6 +68,21 @@ test('Live says so if the log no longer has its changes', async ({ server, open 
   await lists(page, ['put before', 'put after']);
 });
 
+test('Live removes an error when it watches again', async ({ open }) => {
+  const page = await open('#/live');
+  await state(page, 'Watching');
+  const refusal = { status: 503, json: { code: 'not-ready', detail: 'The node is not ready.' } };
+  await page.route(/v1\/watch/, (route) => route.fulfill(refusal));
+  await press(page, 'Pause');
+  await press(page, 'Resume');
+  await page.getByText(refusal.json.detail).waitFor();
+
+  await page.unroute(/v1\/watch/);
+
+  await state(page, 'Watching');
+  assert.equal(await page.getByText(refusal.json.detail).count(), 0);
+});
+
 test.cluster('Live misses and repeats nothing when the leader dies', async ({ server, open }) => {
   const leader = await server.leader();
   const secret = await server.addUser('app', [{ read: 'app/' }]);

@@ -58,7 +58,7 @@ export class View {
   /**
    * Runs a task now, and then every `ms` while the tab is visible. Errors appear above the content, which stays. The
    * task is repeated after an outage, but not after a refusal.
-   * @param {() => Promise<unknown>} task
+   * @param {(working: () => void) => Promise<unknown>} task a long one calls `working` to remove its last error
    * @param {number | (() => number)} [ms] 0 for a task that has to succeed only once
    * @returns {() => void} runs the task again at once; runs never overlap
    */
@@ -66,6 +66,13 @@ export class View {
     let timer = 0;
     let running = false;
     let due = false;
+    /** @param {HTMLElement} [failure] */
+    const show = (failure) => {
+      if (failure) this.#failures.set(task, failure);
+      else this.#failures.delete(task);
+      const distinct = new Map([...this.#failures.values()].map((p) => [p.textContent, p.cloneNode(true)]));
+      render(this.errors, [...distinct.values()]);
+    };
     const run = async () => {
       clearTimeout(timer);
       due = true;
@@ -74,18 +81,16 @@ export class View {
       due = false;
       let pause;
       try {
-        await task();
-        this.#failures.delete(task);
+        await task(show);
+        show();
         pause = typeof ms === 'number' ? ms : ms();
       } catch (error) {
         if (this.signal.aborted) return;
         const status = error instanceof ApiError ? error.status : 400;
-        if (status) this.#failures.set(task, problem(error));
+        if (status) show(problem(error));
         if (!(error instanceof ApiError)) reportError(error);
         pause = status && status < 500 && status !== 429 ? 0 : 2000;
       }
-      const distinct = new Map([...this.#failures.values()].map((p) => [p.textContent, p.cloneNode(true)]));
-      render(this.errors, [...distinct.values()]);
       running = false;
       if (due || pause) timer = setTimeout(run, due ? 0 : pause);
     };

@@ -121,12 +121,12 @@ export function show(view) {
     drawing ||= setTimeout(draw, 250);
   }
 
-  const again = view.poll(async () => {
+  const again = view.poll(async (working) => {
     if (paused || !may('read', prefix)) return send({ path: 'livez', signal: view.signal }); // Notices a dead node.
     connection = new AbortController();
     const signal = AbortSignal.any([view.signal, connection.signal]);
     try {
-      return await watch({ prefix: some(prefix), after: revision, types: true }, signal, receive);
+      return await watch({ prefix: some(prefix), after: revision, types: true }, signal, working, receive);
     } catch (error) {
       if (signal.aborted) return null;
       if (error instanceof ApiError && error.status === 410) return lost();

@@ -1,4 +1,4 @@
-// The shared modules, and the common parts of Keys, Live and Users.
+// The shared modules, and the common parts of pages.
 import { ApiError } from '../../lib/api.js';
 import { commands, keyWords } from '../../lib/command.js';
 import { h, render } from '../../lib/dom.js';
@@ -9,7 +9,7 @@ export { commands, copyButton, keyWords } from '../../lib/command.js';
 export * from '../../lib/dom.js';
 export * from '../../lib/format.js';
 export * from '../../lib/session.js';
-export { badge, button, dialog, empty, facts, field, note, problem, table, toast } from '../../lib/ui.js';
+export * from '../../lib/ui.js';
 export { href } from '../../lib/view.js';
 
 export const NONE = new Uint8Array();

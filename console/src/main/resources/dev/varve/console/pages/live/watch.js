@@ -3,15 +3,16 @@ import { send } from '../keys/frame.js';
 
 /**
  * Returns when the connection has ended. `receive` gets only complete lines.
- * @param {Query} query @param {AbortSignal} signal @param {(lines: any[]) => void} receive
+ * @param {Query} query @param {AbortSignal} signal @param {() => void} opened @param {(lines: any[]) => void} receive
  */
-export async function watch(query, signal, receive) {
+export async function watch(query, signal, opened, receive) {
   const silence = new AbortController();
   const response = await send({
     path: 'v1/watch', query: { ...query, heartbeat: '2s' }, signal: AbortSignal.any([signal, silence.signal]),
   });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
+  opened();
   receive([]);
   for (let rested = Date.now(); reader;) {
     const timer = setTimeout(() => silence.abort(), 6000); // Three heartbeats.

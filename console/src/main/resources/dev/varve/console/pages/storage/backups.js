@@ -1,9 +1,6 @@
 // The time line of what can be restored, and the command that restores a chosen moment.
-import { copyButton } from '../../lib/command.js';
-import { h, render } from '../../lib/dom.js';
-import { dateTime, relative } from '../../lib/format.js';
 import { known } from '../../lib/nodes.js';
-import { card, empty, facts, field, note, table } from '../../lib/ui.js';
+import { card, copyButton, dateTime, empty, facts, field, h, note, relative, render, table } from '../keys/frame.js';
 
 /** @param {string} text */
 const command = (text) => h('div', 'command', h('pre', null, text), copyButton(text, 'Copy the varve command'));

@@ -1,11 +1,8 @@
 // The space under a prefix, as a tree map and a table. Counting costs the server time, so it is not repeated.
-import { escaped, member, toBytes, toHex } from '../../lib/bytes.js';
-import { commands } from '../../lib/command.js';
-import { h, render } from '../../lib/dom.js';
-import { count, percent, plural, size } from '../../lib/format.js';
-import { may, needs, prefixes } from '../../lib/session.js';
-import { button, card, empty, note, table } from '../../lib/ui.js';
-import { href } from '../../lib/view.js';
+import {
+  button, card, commands, count, empty, escaped, h, href, may, member, needs, note, percent, plural, prefixes, render,
+  size, table, toBytes, toHex,
+} from '../keys/frame.js';
 /** @import { Space, Usage } from '../../lib/answers.js' */
 
 /**
