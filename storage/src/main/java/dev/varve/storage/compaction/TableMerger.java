@@ -95,24 +95,9 @@ public final class TableMerger {
         RemovedRuns removed = merge.removed();
         try {
             IndexCursor source = merge.source();
-            for (boolean found = source.seek(merge.start()); found; found = source.next()) {
-                if (merge.cancelled().getAsBoolean()) {
-                    throw new InterruptedIOException("the store is being closed");
-                }
-                byte[] key = source.keyBytes();
-                int length = source.keyLength();
-                byte[] end = merge.end();
-                if (end != null && Arrays.compareUnsigned(key, 0, length, end, 0, end.length) > 0) {
-                    break;
-                }
-                IndexEntry entry = source.entry();
-                boolean kept = merge.live().keep(key, length, entry.revision(), entry.isTombstone())
-                        && merge.part().getAsBoolean();
-                if (removed != null) {
-                    removed.take(key, length, entry, kept, merge.live().isOld(), output);
-                } else if (kept) {
-                    output.add(key, length, entry, merge.live().isOld());
-                }
+            boolean more = source.seek(merge.start());
+            while (more) {
+                more = copy(merge, output) && source.next();
             }
             if (removed != null) {
                 removed.finish(output);
@@ -132,6 +117,30 @@ public final class TableMerger {
             tables.abandon();
             throw e;
         }
+    }
+
+    /** Passes the current entry on if it stays. Returns false if it is after the end of the merge. */
+    private static boolean copy(MergeRequest merge, Output output) throws IOException {
+        if (merge.cancelled().getAsBoolean()) {
+            throw new InterruptedIOException("the store is being closed");
+        }
+        IndexCursor source = merge.source();
+        byte[] key = source.keyBytes();
+        int length = source.keyLength();
+        byte[] end = merge.end();
+        if (end != null && Arrays.compareUnsigned(key, 0, length, end, 0, end.length) > 0) {
+            return false;
+        }
+        IndexEntry entry = source.entry();
+        boolean kept = merge.live().keep(key, length, entry.revision(), entry.isTombstone())
+                && merge.part().getAsBoolean();
+        RemovedRuns removed = merge.removed();
+        if (removed != null) {
+            removed.take(key, length, entry, kept, merge.live().isOld(), output);
+        } else if (kept) {
+            output.add(key, length, entry, merge.live().isOld());
+        }
+        return true;
     }
 
     /** Deletes the files of a merge that the manifest does not list. */
