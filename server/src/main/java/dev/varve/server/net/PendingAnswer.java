@@ -13,6 +13,10 @@ import org.jspecify.annotations.Nullable;
 public abstract class PendingAnswer {
 
     private final Connection connection;
+
+    /** The thread that completes the answer does not touch the connection, which is in another processor's cache. */
+    private final EventLoopContext loop;
+
     private final long leaseBytes;
 
     /** See {@link Intake#earlyNanos}. */
@@ -32,6 +36,7 @@ public abstract class PendingAnswer {
     /** @param leaseBytes the memory that the request holds until {@link #complete} is called */
     protected PendingAnswer(Connection connection, long leaseBytes) {
         this.connection = connection;
+        this.loop = connection.loop();
         this.leaseBytes = leaseBytes;
         this.earlyNanos = connection.intake().earlyNanos();
     }
@@ -56,7 +61,7 @@ public abstract class PendingAnswer {
      */
     protected final void complete(@Nullable Problem failure) {
         result = failure;
-        connection.loop().completed(this);
+        loop.completed(this);
     }
 
     /** Called on the event loop after {@link #complete}, before the connection sends its answers. */
