@@ -35,14 +35,20 @@ final class RequestRecorder {
         waits.answered(now);
         long began = beganNanos(request, answer);
         if (traffic.picks(Connection.requestBytes(request, answer) + bytes)) {
-            traffic.sample(connection.describe(request, answer, error, bytes), now);
+            rarelySample(request, answer, error, bytes, now);
         }
         if ((stalled || traffic.isSlow(now - began)) && connection.mayBeSlow(request)) {
-            slowOrUnsent(request, answer, error, bytes, now);
+            rarelyLog(request, answer, error, bytes, now);
         }
     }
 
-    private void slowOrUnsent(
+    /** The launcher tells the JVM not to inline methods whose names begin with "rarely". */
+    private void rarelySample(
+            TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
+        traffic.sample(connection.describe(request, answer, error, bytes), now);
+    }
+
+    private void rarelyLog(
             TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
         Span span = span(request, answer, now);
         if (stalled && unsent == null) {
