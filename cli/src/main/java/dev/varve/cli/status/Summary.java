@@ -65,7 +65,8 @@ final class Summary {
         }
         if (samples.sum("varve_file_bytes").isPresent()) {
             line(
-                    "%-10s %s in files, %s live (%.2f times); %s moved to %.0f value segments of %s",
+                    // The metric of live bytes includes the log that is kept, so it is not what 'varve du' counts.
+                    "%-10s %s in files, %s of data and kept log (%.2f times); %s moved to %.0f value segments of %s",
                     "space",
                     size("varve_file_bytes"),
                     size("varve_live_bytes"),

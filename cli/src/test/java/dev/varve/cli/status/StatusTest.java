@@ -50,8 +50,8 @@ class StatusTest {
                 .containsExactly(
                         "put        10 requests, 2 errors, mean 5.00 ms",
                         "store      revision 123,456,789; log 1.0 MiB in 0 segments; 0 tables of 0 B; memtables 0 B",
-                        "space      3.0 MiB in files, 2.0 MiB live (1.50 times); 1.0 MiB moved to 2 value segments of"
-                                + " 512 KiB");
+                        "space      3.0 MiB in files, 2.0 MiB of data and kept log (1.50 times); 1.0 MiB moved to 2"
+                                + " value segments of 512 KiB");
     }
 
     @Test
