@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.nio.file.AccessDeniedException;
 import java.time.Duration;
 import java.util.Objects;
 
@@ -21,6 +22,7 @@ final class FaultyMachine {
     volatile Duration syncTime = Duration.ZERO;
     volatile boolean syncsHang;
     volatile boolean syncsFail;
+    volatile boolean createsFail;
     volatile Duration clockAhead = Duration.ZERO;
 
     Environment environment() {
@@ -39,6 +41,7 @@ final class FaultyMachine {
                     case "usableBytes" -> freeBytes;
                     case "totalBytes" -> 1L << 40;
                     case "sync" -> sync();
+                    case "create" -> create(target, method, arguments);
                     default -> call(target, method, arguments);
                 }));
     }
@@ -52,6 +55,13 @@ final class FaultyMachine {
             throw new IOException("Input/output error");
         }
         return true;
+    }
+
+    private Object create(Object target, Method method, Object[] arguments) throws Throwable {
+        if (createsFail) {
+            throw new AccessDeniedException(arguments[0].toString());
+        }
+        return call(target, method, arguments);
     }
 
     private Object call(Object target, Method method, Object[] arguments) throws Throwable {

@@ -9,10 +9,12 @@ import dev.varve.cli.Shell;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
+import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
+import dev.varve.testkit.network.FreePort;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
@@ -24,10 +26,14 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -159,6 +165,18 @@ class DoctorCommandTest {
         assertThat(problemsOfConfig("")).containsExactly("data-directory");
     }
 
+    /** Only a running server knows whether an existing store has users. */
+    @Test
+    void aStoreOnANetworkWithoutTlsGetsANote() throws IOException {
+        Store.open(data(), StoreOptions.defaults().withSegmentBytes(256 << 10)).close();
+        assertThat(problemsOfConfig("insecure: true")).isEmpty();
+        assertThat(shell.out()).doesNotContain("no-tls");
+        assertThat(problemsOfConfig("http: 0.0.0.0:8080\ninsecure: true")).isEmpty();
+        assertThat(FindingsReport.parse(shell.out()).findings())
+                .extracting(Finding::id)
+                .contains("no-tls");
+    }
+
     @Test
     void aCertificateThatExpiresSoonIsFoundWithAndWithoutAServer() throws Exception {
         X509Bundle bundle = new CertificateBuilder()
@@ -252,6 +270,71 @@ class DoctorCommandTest {
         assertThat(new String(doctor.getInputStream().readAllBytes(), UTF_8))
                 .contains("\topen-files\t", "may open 1000 descriptors");
         doctor.waitFor();
+    }
+
+    /** Waits until the report has these problems, and contains the text. */
+    private void awaitProblems(String text, String... expected) throws InterruptedException {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
+        // A slow disk of this machine may delay one node more than the other.
+        while (!problems().stream()
+                        .filter(id -> !id.equals("slow-disk"))
+                        .toList()
+                        .equals(List.of(expected))
+                || !shell.out().contains(text)) {
+            assertThat(end - System.nanoTime())
+                    .as("%s, not %s", List.of(expected), shell.out())
+                    .isPositive();
+            Thread.sleep(100);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    @Timeout(300)
+    void aNodeWaitsForItsPeerWhichThenHasAnotherVersion() throws Exception {
+        int http = FreePort.find();
+        ClusterSettings.Address a = new ClusterSettings.Address("127.0.0.1", FreePort.find());
+        ClusterSettings.Address b = new ClusterSettings.Address("127.0.0.1", FreePort.find());
+        ServerOptions options = ServerOptions.builder(data())
+                .nodeId("a")
+                .http("127.0.0.1", http)
+                .cluster(new ClusterSettings(
+                        a.host(),
+                        a.port(),
+                        Map.of("a", a, "b", b),
+                        true,
+                        null,
+                        ClusterSettings.Credentials.NONE,
+                        0,
+                        1 << 20,
+                        false,
+                        false))
+                .build();
+        shell.environment.put("VARVE_URL", "http://127.0.0.1:" + http);
+        FutureTask<VarveServer> first = new FutureTask<>(() -> VarveServer.start(options));
+        Thread starting = Thread.ofPlatform().daemon().start(first);
+        Process second = null;
+        try {
+            awaitProblems("; b: ", "not-ready");
+
+            second = OtherVersion.start(
+                    directory,
+                    "server",
+                    "--data=" + directory.resolve("b"),
+                    "--node-id=b",
+                    "--http=127.0.0.1:0",
+                    "--raft=127.0.0.1:" + b.port(),
+                    "--peers=a=127.0.0.1:" + a.port() + ",b=127.0.0.1:" + b.port(),
+                    "--memory=256MiB");
+            try (VarveServer _ = first.get()) {
+                awaitProblems("b " + OtherVersion.VERSION, "even-voters", "different-versions");
+            }
+        } finally {
+            starting.interrupt();
+            if (second != null) {
+                second.destroyForcibly().waitFor();
+            }
+        }
     }
 
     @Test
