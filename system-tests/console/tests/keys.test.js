@@ -197,3 +197,21 @@ for (const [program, add] of [['curl', test.both], ['varve', test]]) {
     assert.ok(await server.redis('PTTL', 'list') > 0);
   });
 }
+
+test('a return to a folder waits for its running count', async ({ server, open }) => {
+  await server.put('app/a', '1');
+  const page = await open('#/live');
+  const held = [];
+  await page.route(/admin\/usage\?separator/, (route) => void held.push(route));
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await follow(page, 'app/');
+  await lists(page, ['a']);
+  await follow(page, 'All keys');
+  await lists(page, ['app/']);
+
+  await eventually(() => held.length > 0);
+  await held[0].continue();
+
+  await page.getByText(/^1 key, /).waitFor();
+  assert.equal(held.length, 1);
+});

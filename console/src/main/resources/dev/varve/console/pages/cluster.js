@@ -1,11 +1,10 @@
 // Cluster: the nodes, and changes of the members.
-import { json } from '../lib/api.js';
-import { h, render } from '../lib/dom.js';
-import { count, dateTime, plural, relative, size } from '../lib/format.js';
 import { History } from '../lib/history.js';
 import { bar, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
-import { may, needs } from '../lib/session.js';
-import { badge, button, card, dialog, empty, facts, field, note, problem, table, toast } from '../lib/ui.js';
+import {
+  badge, button, card, count, dateTime, dialog, empty, facts, field, h, json, may, needs, note, plural, problem,
+  relative, render, size, table, toast,
+} from './keys/frame.js';
 /** @import { Cluster, Comparison, Findings, Member } from '../lib/answers.js' */
 /** @import { Child } from '../lib/dom.js' */
 

@@ -31,6 +31,8 @@ export function tree(view, root) {
   const guesses = new Map();
   /** @type {Usage} */
   let usage = { id: '' };
+  /** The counts that the server is working on. A return to a folder starts no second one. */
+  const counts = new Map();
   let draw = () => {};
   let listed = '';
   const position = () => view.href({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
@@ -69,7 +71,8 @@ export function tree(view, root) {
     const id = [raw(prefix), separator, !entries.length].join();
     if (usage.id !== id) {
       usage = { id };
-      sizes(view, prefix, separator).then((all) => {
+      if (!counts.has(id)) counts.set(id, sizes(view, prefix, separator).finally(() => counts.delete(id)));
+      counts.get(id).then((/** @type {any} */ all) => {
         if (usage.id !== id || !all?.complete || !all.keys) return;
         usage.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
         usage.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
@@ -100,7 +103,10 @@ export function tree(view, root) {
   }, 5000);
 
   return (/** @type {boolean} */ written) => {
-    if (written) usage.id = '';
+    if (written) {
+      usage.id = '';
+      counts.clear();
+    }
     if (written || listed !== position()) again();
     else draw();
   };
