@@ -11,6 +11,8 @@ import org.rocksdb.RocksDB;
 /** An engine that takes part in the benchmark. */
 enum Contender {
     VARVE("Varve", true),
+    /** The engine of an older build, whose jar comes first on the class path of its process. */
+    OLDER("older Varve", true),
     ROCKSDB("RocksDB", false),
     ROCKSDB_BLOB("RocksDB blob", false),
     LMDB("LMDB", false),
@@ -39,13 +41,13 @@ enum Contender {
 
     /** Returns the seconds without clients after which the engine has started all its background work. */
     int restDelaySeconds() {
-        return this == VARVE ? 12 : 0;
+        return this == VARVE ? 16 : 0;
     }
 
     /** Opens the engine. The directory must exist. */
     Engine open(Engine.Setup setup) throws IOException {
         return switch (this) {
-            case VARVE -> new VarveEngine(setup);
+            case VARVE, OLDER -> new VarveEngine(setup);
             case ROCKSDB -> RocksEngine.plain(setup);
             case ROCKSDB_BLOB -> RocksEngine.withBlobs(setup);
             case LMDB -> new LmdbEngine(setup);
@@ -57,6 +59,7 @@ enum Contender {
     String version() {
         return switch (this) {
             case VARVE -> implementationVersion(Store.class);
+            case OLDER -> "unknown";
             case ROCKSDB, ROCKSDB_BLOB -> {
                 RocksDB.loadLibrary();
                 yield RocksDB.rocksdbVersion() + " (JNI)";
@@ -73,6 +76,8 @@ enum Contender {
 
     /** Returns all engines except Varve. */
     static List<Contender> peers() {
-        return Arrays.stream(values()).filter(contender -> contender != VARVE).toList();
+        return Arrays.stream(values())
+                .filter(contender -> contender != VARVE && contender != OLDER)
+                .toList();
     }
 }

@@ -13,16 +13,20 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -106,6 +110,12 @@ public final class EngineBench implements Callable<Integer> {
     private List<String> onlyContenders = List.of();
 
     @Option(
+            names = "--older",
+            paramLabel = "JAR",
+            description = "The jar varve-storage of an older build, which then takes part as well.")
+    private @Nullable Path older;
+
+    @Option(
             names = "--quick",
             description = "Run everything once in a minute or two: Varve and RocksDB with few keys. The figures are not"
                     + " meaningful.")
@@ -136,15 +146,13 @@ public final class EngineBench implements Callable<Integer> {
             keys = QUICK_KEYS;
         }
         List<Workload> workloads = chosen(Workload.values(), Workload::id, only, "workload");
-        List<Contender> contenders = quick && onlyContenders.isEmpty()
-                ? QUICK_CONTENDERS
-                : chosen(Contender.values(), EngineBench::id, onlyContenders, "contender");
+        List<Contender> contenders = contenders();
         Path target = output.path("engines");
         Processes processes = Processes.below(target);
         StageLauncher launcher = new StageLauncher(
                 processes,
                 new StageLauncher.Options(
-                        keys, quick ? QUICK_SECONDS : seconds, writeSeconds, profile ? target : null));
+                        keys, quick ? QUICK_SECONDS : seconds, writeSeconds, profile ? target : null, older));
         Map<String, String> facts = facts(processes, contenders);
         long reclaimed = Machine.reclaimedPages();
         Results results = measure(launcher, workloads, contenders);
@@ -157,6 +165,22 @@ public final class EngineBench implements Callable<Integer> {
         EngineReport report = new EngineReport(facts, contenders, results, notes);
         output.publish(console, "engines", report.markdown(), report.json(), Map.of("engines.svg", report.svg()));
         return failed ? ExitCode.FAILED : ExitCode.OK;
+    }
+
+    private List<Contender> contenders() {
+        Contender[] named = EnumSet.complementOf(EnumSet.of(Contender.OLDER)).toArray(Contender[]::new);
+        Set<Contender> all = EnumSet.copyOf(
+                quick && onlyContenders.isEmpty()
+                        ? QUICK_CONTENDERS
+                        : chosen(named, EngineBench::id, onlyContenders, "contender"));
+        if (older != null) {
+            if (!Files.isRegularFile(older)) {
+                throw new Failure(older + " is not a file. Give the jar varve-storage of another build.");
+            }
+            older = older.toAbsolutePath();
+            all.add(Contender.OLDER);
+        }
+        return List.copyOf(all);
     }
 
     private static String id(Contender contender) {
@@ -179,6 +203,9 @@ public final class EngineBench implements Callable<Integer> {
         Map<String, String> facts = Machine.describe(processes.directory());
         facts.put("Java", Runtime.version().toString());
         contenders.forEach(contender -> facts.put(contender.title(), contender.version()));
+        if (older != null) {
+            facts.put(Contender.OLDER.title(), String.valueOf(older.getFileName()));
+        }
         facts.put(
                 "measured",
                 "%d rounds, %,d keys, reads for %s s, writes for at most %d s%s"

@@ -3,6 +3,7 @@ package dev.varve.bench.engines;
 import dev.varve.bench.harness.Figures;
 import dev.varve.bench.harness.Processes;
 import dev.varve.cli.Failure;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -40,12 +41,14 @@ final class StageLauncher {
      * @param seconds the time for each measurement of reads
      * @param writeSeconds the time limit for each measurement of writes
      * @param recordings the directory for a flight recording of each process, or null
+     * @param older the jar of an older engine, or null
      */
     record Options(
             long keys,
             double seconds,
             double writeSeconds,
-            @Nullable Path recordings) {}
+            @Nullable Path recordings,
+            @Nullable Path older) {}
 
     StageLauncher(Processes processes, Options options) {
         this.processes = processes;
@@ -125,7 +128,8 @@ final class StageLauncher {
             command.add("-XX:StartFlightRecording=settings=profile,filename="
                     + options.recordings().resolve(name(stage, contender) + ".jfr"));
         }
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), StageProcess.class.getName()));
+        String first = contender == Contender.OLDER ? options.older() + File.pathSeparator : "";
+        command.addAll(List.of("-cp", first + System.getProperty("java.class.path"), StageProcess.class.getName()));
         command.add("--contender=" + contender);
         command.add("--stage=" + stage);
         if (!workloads.isEmpty()) {

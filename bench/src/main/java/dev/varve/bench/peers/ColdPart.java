@@ -11,6 +11,7 @@ import dev.varve.bench.harness.Target;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -41,6 +42,7 @@ final class ColdPart {
     private static final int KEYS_PER_REQUEST = 40;
 
     private static final int SLOWEST_GET_MICROS_MAX = 60_000;
+    private static final double FIRST_READ_RATIO_MAX = 0.6;
     private static final int ENTRY_BYTES = ("c:" + RedisFill.digits(0)).length() + RedisFill.COLD_VALUE_BYTES;
 
     private final RedisRun run;
@@ -59,11 +61,22 @@ final class ColdPart {
         return new RedisWorkload(title, 64, 1, 1, List.of(commands), 0, timesKvrocks);
     }
 
-    /** Runs one round. */
+    /** Runs all rounds. Another server is first in each round. */
     RedisSection measure() throws IOException {
         List<RedisServer> servers = run.servers().stream()
                 .filter(server -> server != RedisServer.VALKEY)
                 .toList();
+        for (int number = 0; number < run.rounds(); number++) {
+            List<RedisServer> order = new ArrayList<>(servers);
+            Collections.rotate(order, number);
+            measure(order);
+        }
+        List<String> titles = servers.stream().map(server -> server.title).toList();
+        return new RedisSection(new Report(Map.of(), results, targets()), table(titles), List.of());
+    }
+
+    private void measure(List<RedisServer> servers) throws IOException {
+        run.processes().settle();
         Results.Round round = new Results.Round(Machine.busyShare());
         results.add(round);
         for (RedisServer server : servers) {
@@ -71,14 +84,12 @@ final class ColdPart {
                     RedisProcess process = new RedisProcess(
                             run.processes(),
                             "cold-" + server.program,
-                            (directory, port) ->
-                                    limit.inside(server.limitedCommand(run.varve(), directory, port, mebibytes)))) {
+                            (directory, port) -> limit.inside(
+                                    server.limitedCommand(run.launcher(server), directory, port, mebibytes)))) {
                 write(server, process, round);
                 request(server, process, round);
             }
         }
-        List<String> titles = servers.stream().map(server -> server.title).toList();
-        return new RedisSection(new Report(Map.of(), results, targets()), table(titles), List.of());
     }
 
     private void write(RedisServer server, RedisProcess process, Results.Round round) throws IOException {
@@ -120,13 +131,18 @@ final class ColdPart {
     }
 
     private void say(RedisServer server, String step) {
-        run.steps().say("cold: " + server.title + ", " + step);
+        run.steps()
+                .say("cold: round %d of %d, %s, %s"
+                        .formatted(results.rounds().size(), run.rounds(), server.title, step));
     }
 
     private static List<Target> targets() {
         List<Target> targets = new ArrayList<>();
         for (List<RedisWorkload> workloads : List.of(List.of(LOAD, OVERWRITE), REQUESTS)) {
-            workloads.forEach(each -> targets.add(RedisParts.target(each, RedisServer.KVROCKS, each.timesKvrocks())));
+            for (RedisWorkload workload : workloads) {
+                targets.add(RedisParts.target(workload, RedisServer.KVROCKS, workload.timesKvrocks()));
+                targets.add(RedisParts.target(workload, RedisServer.OLDER, 1));
+            }
         }
         targets.add(new Target(
                 FIRST_GETS.title() + ": slowest request in µs",
@@ -134,6 +150,12 @@ final class ColdPart {
                 List.of(),
                 Bound.AT_MOST,
                 SLOWEST_GET_MICROS_MAX));
+        targets.add(new Target(
+                "first read after kill -9 / " + RedisServer.OLDER.title,
+                new Series(STORE, Contender.VARVE, FIRST_READ_MILLIS),
+                List.of(new Series(STORE, RedisServer.OLDER.title, FIRST_READ_MILLIS)),
+                Bound.AT_MOST,
+                FIRST_READ_RATIO_MAX));
         return targets;
     }
 

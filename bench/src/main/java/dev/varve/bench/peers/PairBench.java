@@ -15,7 +15,6 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -150,16 +149,12 @@ public final class PairBench implements Callable<Integer> {
         Commands.bounds("--seconds", seconds, 1, 60);
         Commands.bounds("--warm-up", warmUps, 0, 100);
         var _ = measured();
-        if (!Files.isRegularFile(other) || !Files.isExecutable(other)) {
-            throw new Failure(other + " is not a program. Give the launcher 'varve' of another build.");
-        }
+        other = Programs.launcher(other);
         Processes processes = Processes.below(output.path("pairs"));
         Map<String, String> facts = Machine.describe(processes.directory());
         for (String title : BUILDS) {
             steps.say(title + ": building, if need be");
-            List<String> version =
-                    processes.run("version", List.of(program(title).toString(), "--version"), 900);
-            facts.put(title, program(title) + ", " + version.getLast());
+            facts.put(title, Programs.describe(processes, program(title)));
         }
         facts.put("measured", pairs + " pairs of " + seconds + " s");
         Wrk.copyScripts(processes.directory());
@@ -182,7 +177,7 @@ public final class PairBench implements Callable<Integer> {
     }
 
     private Path program(String title) {
-        return title.equals(THIS) ? output.program() : other.toAbsolutePath();
+        return title.equals(THIS) ? output.program() : other;
     }
 
     private Results.Round pair(Processes processes, int number) throws IOException {

@@ -11,7 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** The other programs that the benchmark needs: the load generators and etcd. */
+/** The other programs that the benchmark needs: the load generators, the peers and other builds of Varve. */
 final class Programs {
 
     /** The programs, each with its Debian package. */
@@ -19,6 +19,7 @@ final class Programs {
             Map.of("wrk", "wrk", "h2load", "nghttp2-client", "etcd", "etcd-server");
 
     private static final long VERSION_SECONDS = 10;
+    private static final long BUILD_SECONDS = 900;
 
     private Programs() {}
 
@@ -37,6 +38,20 @@ final class Programs {
     static boolean isInstalled(String program) {
         return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":", -1))
                 .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
+    }
+
+    /** Returns the absolute path of the launcher of another build, or fails if that is no program. */
+    static Path launcher(Path given) {
+        if (!Files.isRegularFile(given) || !Files.isExecutable(given)) {
+            throw new Failure(given + " is not a program. Give the launcher 'varve' of another build.");
+        }
+        return given.toAbsolutePath();
+    }
+
+    /** Returns the path and the version of a build. The launcher of a clone builds first, if need be. */
+    static String describe(Processes processes, Path launcher) {
+        List<String> lines = processes.run("version", List.of(launcher.toString(), "--version"), BUILD_SECONDS);
+        return launcher + ", " + lines.getLast();
     }
 
     /**

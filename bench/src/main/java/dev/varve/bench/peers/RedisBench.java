@@ -12,6 +12,7 @@ import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -20,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -38,11 +40,12 @@ import picocli.CommandLine.Option;
         footer = {
             "",
             "Values have 256 bytes, and there are 64 clients unless a row names another number. The servers take turns,"
-                    + " and another one is first in each round. Ratios are taken within a round, and the median of the"
-                    + " rounds is reported. The processor time is that of the server for each request.",
+                    + " and another one is first in each round. A turn begins when the server before it is idle."
+                    + " Ratios are taken within a round, and the median of the rounds is reported."
+                    + " The processor time is that of the server for each request.",
             "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"
                     + " measured again. 'tenfold' compares two Varve servers, one of them with ten times the keys.",
-            "'cold' has one round, with random values of 1 KiB. It runs Varve and then Kvrocks in a control group with"
+            "'cold' has random values of 1 KiB, and new stores in each round. Each server runs in a control group with"
                     + " little memory, which needs root and cgroups v1. Varve gets --memory; Kvrocks gets 3/16 of the"
                     + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data."
         })
@@ -126,6 +129,12 @@ public final class RedisBench implements Callable<Integer> {
             description = "MiB of memory for each server in the part 'cold'. Default: ${DEFAULT-VALUE}.")
     private int coldMebibytes;
 
+    @Option(
+            names = "--older",
+            paramLabel = "LAUNCHER",
+            description = "The launcher 'varve' of an older build, which then takes part in 'strings' and 'cold'.")
+    private @Nullable Path older;
+
     @Mixin
     private OutputDirectory output = new OutputDirectory();
 
@@ -147,6 +156,7 @@ public final class RedisBench implements Callable<Integer> {
         Commands.bounds("--idle", idleSeconds, 0, 3_600);
         Commands.bounds("--cold-keys", coldKeys, 4_000, 1_000_000_000);
         Commands.bounds("--cold-memory", coldMebibytes, 256, 1 << 20);
+        older = older == null ? null : Programs.launcher(older);
         Processes processes = Processes.below(output.path("redis"));
         Map<String, String> facts = Machine.describe(processes.directory());
         List<RedisServer> servers = findServers(processes, facts);
@@ -154,8 +164,8 @@ public final class RedisBench implements Callable<Integer> {
         boolean hasBullMq =
                 rows(Part.collections, RedisWorkload.COLLECTIONS).stream().anyMatch(RedisWorkload::isBullMq);
         List<String> bullMq = hasBullMq ? installBullMq(processes) : List.of();
-        RedisRun run =
-                new RedisRun(processes, steps, output.program(), servers, rounds, seconds, warmUpSeconds, bullMq);
+        RedisRun run = new RedisRun(
+                processes, steps, output.program(), older, servers, rounds, seconds, warmUpSeconds, bullMq);
         Map<Part, RedisSection> sections = new EnumMap<>(Part.class);
         try {
             measure(run, facts, sections);
@@ -165,9 +175,14 @@ public final class RedisBench implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Returns Varve and the installed peers, and adds their versions to the facts. */
-    private static List<RedisServer> findServers(Processes processes, Map<String, String> facts) {
+    /** Returns the builds of Varve and the installed peers, and adds their versions to the facts. */
+    private List<RedisServer> findServers(Processes processes, Map<String, String> facts) {
         List<RedisServer> servers = new ArrayList<>(List.of(RedisServer.VARVE));
+        if (older != null) {
+            steps.say(RedisServer.OLDER.title + ": building, if need be");
+            servers.add(RedisServer.OLDER);
+            facts.put(RedisServer.OLDER.title, Programs.describe(processes, older));
+        }
         for (RedisServer peer : List.of(RedisServer.VALKEY, RedisServer.KVROCKS)) {
             if (Programs.isInstalled(peer.program)) {
                 servers.add(peer);

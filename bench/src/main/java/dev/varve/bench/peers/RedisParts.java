@@ -39,7 +39,7 @@ final class RedisParts {
      */
     CompletableFuture<RedisSection> strings(List<RedisWorkload> workloads, Duration idle) throws IOException {
         RedisRounds rounds = new RedisRounds(run, "strings", workloads);
-        measureAll(rounds);
+        measureAll(rounds, workloads);
         rounds.sample(LOADED, MEBIBYTES, process -> process.anonymousBytes() / MIB);
         return CompletableFuture.supplyAsync(
                 () -> afterIdle(rounds, workloads, idle),
@@ -68,15 +68,17 @@ final class RedisParts {
 
     RedisSection collections(List<RedisWorkload> workloads) throws IOException {
         try (RedisRounds rounds = new RedisRounds(run, "collections", workloads)) {
-            measureAll(rounds);
+            measureAll(rounds, workloads);
             return new RedisSection(
                     new Report(Map.of(), rounds.results(), targets(workloads)), rounds.table(), rounds.chart());
         }
     }
 
-    private void measureAll(RedisRounds rounds) throws IOException {
+    private void measureAll(RedisRounds rounds, List<RedisWorkload> workloads) throws IOException {
         for (RedisServer server : run.servers()) {
-            rounds.enter(server.title, server, keys);
+            if (workloads.stream().anyMatch(server::runs)) {
+                rounds.enter(server.title, server, keys);
+            }
         }
         rounds.measure();
     }
@@ -108,7 +110,8 @@ final class RedisParts {
         return workloads.stream()
                 .flatMap(workload -> Stream.of(
                         target(workload, RedisServer.VALKEY, workload.timesValkey()),
-                        target(workload, RedisServer.KVROCKS, workload.timesKvrocks())))
+                        target(workload, RedisServer.KVROCKS, workload.timesKvrocks()),
+                        target(workload, RedisServer.OLDER, 1)))
                 .filter(target -> target.limit() > 0)
                 .toList();
     }

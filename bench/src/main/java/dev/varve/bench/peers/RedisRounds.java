@@ -42,7 +42,7 @@ final class RedisRounds implements AutoCloseable {
         RedisProcess process = new RedisProcess(
                 run.processes(),
                 part + "-" + entrants.size(),
-                (directory, port) -> server.command(run.varve(), directory, port));
+                (directory, port) -> server.command(run.launcher(server), directory, port));
         RedisLoad load = new RedisLoad(run.processes(), process, keys, run.bullMq());
         entrants.put(title, new Entrant(server, process, load));
         if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
@@ -52,8 +52,7 @@ final class RedisRounds implements AutoCloseable {
             new RedisFill(process.port()).collections(keys);
         }
         run.steps().say(part + ": warming up " + title);
-        long end =
-                System.nanoTime() + (server == RedisServer.VARVE ? TimeUnit.SECONDS.toNanos(run.warmUpSeconds()) : 0);
+        long end = System.nanoTime() + (server.isVarve() ? TimeUnit.SECONDS.toNanos(run.warmUpSeconds()) : 0);
         // Every workload runs at least once. Later passes end when the time is over.
         for (int i = 0; i < workloads.size() || System.nanoTime() - end < 0; i++) {
             RedisWorkload workload = workloads.get(i % workloads.size());
@@ -61,6 +60,7 @@ final class RedisRounds implements AutoCloseable {
                 var _ = load.run(workload, 0.5);
             }
         }
+        process.awaitIdle();
     }
 
     /** Runs all rounds. Another server is first in each round. */
@@ -72,11 +72,10 @@ final class RedisRounds implements AutoCloseable {
             for (RedisWorkload workload : workloads) {
                 run.steps().say(part + ": round " + (number + 1) + " of " + run.rounds() + ", " + workload.title());
                 for (Map.Entry<String, Entrant> each : order) {
-                    if (each.getValue().server().runs(workload)) {
-                        round.add(
-                                workload.id(),
-                                each.getKey(),
-                                each.getValue().load().run(workload, run.seconds()));
+                    Entrant entrant = each.getValue();
+                    if (entrant.server().runs(workload)) {
+                        round.add(workload.id(), each.getKey(), entrant.load().run(workload, run.seconds()));
+                        entrant.process().awaitIdle(); // Its background work would slow the next server.
                     }
                 }
             }

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 /** A server for Redis clients, set up so that it syncs every write before it answers. */
 enum RedisServer {
     VARVE(Contender.VARVE, "varve"),
+    OLDER("older Varve", "older"),
     VALKEY("Valkey", "valkey-server"),
     KVROCKS("Kvrocks", "kvrocks");
 
@@ -19,16 +20,24 @@ enum RedisServer {
         this.program = program;
     }
 
-    /** BullMQ trims streams with {@code MAXLEN ~}, which Kvrocks refuses. */
+    boolean isVarve() {
+        return this == VARVE || this == OLDER;
+    }
+
+    /** Version 0.2.0 has no collections. BullMQ trims streams with {@code MAXLEN ~}, which Kvrocks refuses. */
     boolean runs(RedisWorkload workload) {
-        return this != KVROCKS || !workload.isBullMq();
+        return switch (this) {
+            case VARVE, VALKEY -> true;
+            case OLDER -> !RedisWorkload.COLLECTIONS.contains(workload);
+            case KVROCKS -> !workload.isBullMq();
+        };
     }
 
     /** Returns the command that starts the server with its default memory. */
     List<String> command(Path varve, String directory, int port) {
         String peer = program + " --bind 127.0.0.1 --port " + port + " --dir " + directory;
         return switch (this) {
-            case VARVE -> varve(varve, directory, ServerStarter.freeAddress(), port);
+            case VARVE, OLDER -> varve(varve, directory, ServerStarter.freeAddress(), port);
             case VALKEY -> words(peer + " --appendonly yes --appendfsync always --save "); // The last word is empty.
             case KVROCKS -> words(peer + " --rocksdb.write_options.sync yes");
         };
@@ -36,7 +45,7 @@ enum RedisServer {
 
     /** Returns the command that starts the server with options for little memory. Not for Valkey. */
     List<String> limitedCommand(Path varve, String directory, int port, int mebibytes) {
-        String options = this == VARVE
+        String options = isVarve()
                 ? "--memory " + mebibytes + "MiB"
                 : "--rocksdb.block_cache_size " + mebibytes * 3 / 16 + " --rocksdb.write_buffer_size " + mebibytes / 16
                         + " --rocksdb.max_write_buffer_number 3";
