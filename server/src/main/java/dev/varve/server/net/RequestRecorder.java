@@ -42,7 +42,7 @@ final class RequestRecorder {
         }
     }
 
-    /** The launcher tells the JVM not to inline methods whose names begin with "rarely". */
+    /** The launcher tells the JVM not to inline this method and the next one. */
     private void rarelySample(
             TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
         traffic.sample(connection.describe(request, answer, error, bytes), now);
