@@ -6,9 +6,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the deadline rows that no key needs. A plain put or delete reads nothing, so it leaves the row of its key in
- * place, perhaps for a year. The sweep walks all rows piece by piece, and counts those that are needed. It takes a
- * fiftieth of the time of one thread, and half of that time where many rows are stale. It also hurries
- * for a while in a quiet store, which can then rest and return its memory. Used by the thread of {@link KeyExpiry}.
+ * place, perhaps for a year. The sweep walks all rows piece by piece, and counts those that are needed. It takes at
+ * most a fiftieth of the time of one thread, but half of that time where many rows are stale. It also hurries for a
+ * while in a quiet store, which can then rest and return its memory. Used by the thread of {@link KeyExpiry}.
  */
 final class DeadlineSweep {
 
@@ -16,6 +16,9 @@ final class DeadlineSweep {
     static final long PASS_MICROS = 10_000_000;
 
     private static final int IDLE_FACTOR = 50;
+
+    /** The same while the store is in use, and the pass has found no stale row. */
+    private static final int BUSY_FACTOR = 250;
 
     /** After a pass without stale rows, a store in use gets the next one after so many times its work. */
     private static final int REST_FACTOR = 500;
@@ -107,7 +110,8 @@ final class DeadlineSweep {
         } else {
             from = DeadlineRow.after(rows.getLast());
             boolean hurries = stale.size() >= rowsMax / HURRY_DIVISOR || worksAhead(begin, now);
-            dueMicros = now + Math.min(PAUSE_MICROS_MAX, (hurries ? 1 : IDLE_FACTOR) * (now - begin));
+            int factor = found || state.isQuiet() ? IDLE_FACTOR : BUSY_FACTOR;
+            dueMicros = now + Math.min(PAUSE_MICROS_MAX, (hurries ? 1 : factor) * (now - begin));
         }
         return stale;
     }

@@ -288,6 +288,26 @@ final class ExpiryTest {
     }
 
     @Test
+    void inABusyStoreTheSweepPausesLongerUntilItFindsAStaleRow() {
+        log.timeMicros = 1L << 40;
+        IntStream.range(10, 99).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
+        log.commitAll();
+        finish(Commands.put(Numbers.text(35), ONE));
+        log.peekMicros = 100; // A step takes 2 ms.
+        DeadlineSweep sweep = new DeadlineSweep(log);
+        sweep.step(20);
+        List<Long> pauses = new ArrayList<>();
+
+        for (int i = 0; i < 3; i++) {
+            log.timeMicros = sweep.dueMicros();
+            sweep.step(20);
+            pauses.add(sweep.dueMicros() - log.timeMicros);
+        }
+
+        assertThat(pauses).containsExactly(500_000L, 100_000L, 100_000L);
+    }
+
+    @Test
     void inAQuietStoreTheSweepHurriesUntilItsSavingsAreSpent() {
         log.timeMicros = 1L << 40;
         IntStream.range(0, 900).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
