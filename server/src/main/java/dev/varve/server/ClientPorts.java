@@ -162,7 +162,7 @@ final class ClientPorts {
                 backups,
                 audit,
                 new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
-                insight.start(served, admin.questions(), loops, syncs, pool, this::freeBytes, environment),
+                insight.start(served, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings);
         services = present;
         boolean closed = options.closedWithoutUsers();

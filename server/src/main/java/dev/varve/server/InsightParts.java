@@ -15,6 +15,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.insight.SpaceCounter;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.OwnedThread;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
@@ -23,6 +24,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 
 /** Assembles the {@link Insight} of a server, and owns its threads. */
 final class InsightParts {
@@ -30,23 +32,28 @@ final class InsightParts {
     /** The most steps of reports that wait. Those of this node's clients are also bounded by their memory. */
     private static final int WAITING_MAX = 256;
 
+    private static final int LAST_TURN_SECONDS = 5;
+
     private final HistoryRecorder history = new HistoryRecorder();
 
     /** Reports do not use the threads for reads, because they are needed most when those are all busy. */
-    private final ExecutorService reports = thread("varve-reports");
+    private final ExecutorService reports = thread("varve-reports", work -> work);
 
     /** Checks have their own thread, because they may wait for the disk. */
-    private final ExecutorService checks = thread("varve-checks");
+    private final ExecutorService checks = thread("varve-checks", work -> work);
+
+    /** A count of space keeps a processor busy for seconds, so it gives way to other requests. */
+    private final ExecutorService counts = thread("varve-usage", OwnedThread::patiently);
 
     /** Returns a thread that ends while it is not needed. */
-    private static ExecutorService thread(String name) {
+    private static ExecutorService thread(String name, UnaryOperator<Runnable> priority) {
         return new ThreadPoolExecutor(
                 0,
                 1,
                 30,
                 TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(),
-                Thread.ofPlatform().name(name).daemon(true).factory());
+                work -> Thread.ofPlatform().name(name).daemon(true).unstarted(priority.apply(work)));
     }
 
     /** The pool for the checks that make findings. */
@@ -64,7 +71,6 @@ final class InsightParts {
             Questions questions,
             EventLoops loops,
             LogSyncMetrics syncs,
-            ReadPool pool,
             LongSupplier freeBytes,
             Environment environment) {
         NetworkContext network = loops.network();
@@ -80,7 +86,7 @@ final class InsightParts {
                 history,
                 network.traffic().slow()::report,
                 network.traffic().busiest()::report,
-                new SpaceCounter(served, pool)::count);
+                new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count);
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {
@@ -94,6 +100,12 @@ final class InsightParts {
     void close() {
         reports.shutdown();
         checks.shutdown();
+        counts.shutdown();
         history.close();
+        try { // A count ends after its present turn, unless the disk hangs.
+            var _ = counts.awaitTermination(LAST_TURN_SECONDS, TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

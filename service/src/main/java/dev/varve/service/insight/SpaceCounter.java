@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the space that the children of a prefix take on this node. It works on the read pool, and gives its thread
- * to other reads after some milliseconds. It checks no rights, and does not ask the leader. Thread-safe.
+ * Computes the space that the children of a prefix take on this node. It works on a pool, and gives its thread to
+ * other counts after some milliseconds. It checks no rights, and does not ask the leader. Thread-safe.
  */
 public final class SpaceCounter {
 
@@ -40,7 +40,7 @@ public final class SpaceCounter {
     }
 
     /**
-     * Starts a count. The result completes on the read pool, or fails with a {@link ServiceException}. Cancelling it
+     * Starts a count. The result completes on the pool, or fails with a {@link ServiceException}. Cancelling it
      * stops the count.
      *
      * @param separator at least one byte
@@ -61,7 +61,7 @@ public final class SpaceCounter {
         return turns.result;
     }
 
-    /** One count on the read pool. */
+    /** One count on the pool. */
     private final class Turns implements Runnable {
 
         final CompletableFuture<SpaceUsage> result = new CompletableFuture<>();

@@ -41,13 +41,18 @@ public final class OwnedThread {
      * it.
      */
     public static OwnedThread patient(String name, Runnable work) {
-        return new OwnedThread(name, () -> {
+        return new OwnedThread(name, patiently(work));
+    }
+
+    /** Returns the work of a {@linkplain #patient patient} thread. The lower priority lasts as long as the thread. */
+    public static Runnable patiently(Runnable work) {
+        return () -> {
             LinuxCalls calls = LinuxCalls.instance();
             if (calls != null) {
                 calls.setNiceness(NICENESS);
             }
             work.run();
-        });
+        };
     }
 
     /** Starts the thread. Called once. */
