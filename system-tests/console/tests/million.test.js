@@ -24,3 +24,20 @@ test('each step in a tree of a million keys takes one or two requests', async ({
     assert.equal(await page.getByRole('table', { name: 'Keys' }).getByRole('link').count(), 100, name);
   }
 });
+
+test('the sizes of a hundred folders are drawn without a layout for each of them', async ({ open, atEnd }) => {
+  const server = await startServer();
+  atEnd(() => server.stop());
+  const keys = Array.from({ length: 100 }, (_, i) => [`f${i}/key`, 'value']);
+  await server.call('POST', '/batchput', { body: JSON.stringify(Object.fromEntries(keys)) });
+  const page = await open('#/users', { node: server.nodes[0] });
+  const session = await page.context().newCDPSession(page);
+  await session.send('Performance.enable');
+
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await page.getByText(/^100 keys, /).waitFor();
+
+  const { metrics } = await session.send('Performance.getMetrics');
+  const layouts = metrics.find(({ name }) => name === 'LayoutCount').value;
+  assert.ok(layouts < 100, `${layouts} layouts`);
+});

@@ -65,11 +65,12 @@ export function render(parent, ...children) {
   for (const node of [...unused.values()].flat()) node.remove();
   let next = parent.firstChild;
   for (const node of wanted) {
-    // A moved node would lose its focus or selection, so the other nodes move around it.
-    const held = node.contains(document.activeElement) || node.contains(getSelection()?.anchorNode ?? null);
-    if (node === next || (held && next && next.compareDocumentPosition(node) & Node.DOCUMENT_POSITION_FOLLOWING)) {
-      next = node.nextSibling;
-    } else parent.insertBefore(node, next);
+    // A moved node would lose its focus or selection, so the others move. Reading the selection forces a layout.
+    const stays = node === next || (node.parentNode === parent
+      && (node.contains(document.activeElement) || node.contains(getSelection()?.anchorNode ?? null))
+      && next && next.compareDocumentPosition(node) & Node.DOCUMENT_POSITION_FOLLOWING);
+    if (stays) next = node.nextSibling;
+    else parent.insertBefore(node, next);
   }
 }
 

@@ -1,7 +1,6 @@
 // Numbers and times as text. A no-break space separates a number from its unit.
 
-/** @param {number} n */
-export const count = (n) => Math.round(n).toLocaleString('en-US');
+export const count = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 }).format;
 
 /** Rounds to about three digits. @param {number} n */
 export const decimal = (n) => (n >= 99.95 ? count(n) : String(+n.toFixed(n < 1 ? 2 : 1)));

@@ -21,21 +21,36 @@ function nothing(prefix) {
       commands(put(toBytes(`${own}hello`), toBytes('world'), ''))]);
 }
 
-/** @param {View} view @param {Bytes} prefix @param {string} separator */
-const sizes = async (view, prefix, separator) => may('monitor') && may('read', prefix)
-  && (await view.get('v1/admin/usage', { prefix: some(prefix), separator, limit: 1000 })).nodes[0];
-
 /** Returns a function that shows the present address. @param {View} view @param {HTMLElement} root */
 export function tree(view, root) {
   /** The guessed separator of each Redis database. */
   const guesses = new Map();
   /** @type {Usage} */
   let usage = { id: '' };
-  /** The counts that the server is working on. A return to a folder starts no second one. */
+  /** Running and recent counts. */
   const counts = new Map();
   let draw = () => {};
   let listed = '';
   const position = () => view.href({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
+
+  /** @param {string} id @param {Bytes} prefix @param {string} separator */
+  function measure(id, prefix, separator) {
+    /** @type {Usage} */
+    const own = { id };
+    if (!may('monitor') || !may('read', prefix)) return own;
+    counts.set(id, own);
+    view.get('v1/admin/usage', { prefix: some(prefix), separator, limit: 1000 }).then(({ nodes: [all] }) => {
+      setTimeout(() => counts.delete(id), 10_000);
+      if (!all?.complete || !all.keys) return;
+      own.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
+      own.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
+      if (usage === own) draw();
+    }, () => { // The next refresh asks again.
+      counts.delete(id);
+      own.id = '';
+    });
+    return own;
+  }
 
   /** @param {any} entry @param {Place} place */
   function row(entry, { prefix, folder }) {
@@ -69,16 +84,7 @@ export function tree(view, root) {
     if (at !== position()) return;
     const [{ entries }, next, separator] = [page, member(page, 'next'), query.delimiter];
     const id = [raw(prefix), separator, !entries.length].join();
-    if (usage.id !== id) {
-      usage = { id };
-      if (!counts.has(id)) counts.set(id, sizes(view, prefix, separator).finally(() => counts.delete(id)));
-      counts.get(id).then((/** @type {any} */ all) => {
-        if (usage.id !== id || !all?.complete || !all.keys) return;
-        usage.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
-        usage.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
-        draw();
-      }, () => { usage.id = ''; }); // The next refresh asks again.
-    }
+    if (usage.id !== id) usage = counts.get(id) ?? measure(id, prefix, separator);
     draw = () => render(root,
       h('div', 'head',
         h('nav', { class: 'crumbs', 'aria-label': 'Folders', tabindex: -1 }, folders.map((path, i) => h('a', {
