@@ -17,6 +17,8 @@ import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -84,6 +86,14 @@ public final class PairBench implements Callable<Integer> {
     private int seconds;
 
     @Option(
+            names = "--turns",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Measurements of each build in a pair, which are added up. Many short ones even out changes"
+                    + " in the speed of the machine. Default: ${DEFAULT-VALUE}.")
+    private int turns;
+
+    @Option(
             names = "--warm-up",
             paramLabel = "N",
             defaultValue = "3",
@@ -110,18 +120,7 @@ public final class PairBench implements Callable<Integer> {
         double run(Build build, int seconds);
     }
 
-    private record Row(String title, Load load) {
-
-        /** Returns the server's processor time for each request, with the background work that the requests cause. */
-        double cpuMicros(Build build, int seconds) {
-            var _ = load.run(build, 1); // The server may have been idle, and have returned its memory.
-            build.process().awaitIdle();
-            double before = build.process().cpuMicros();
-            double requests = load.run(build, seconds);
-            build.process().awaitIdle();
-            return (build.process().cpuMicros() - before) / requests;
-        }
-    }
+    private record Row(String title, Load load) {}
 
     PairBench(Console console) {
         this.console = console;
@@ -147,6 +146,7 @@ public final class PairBench implements Callable<Integer> {
     public Integer call() throws IOException {
         Commands.bounds("--pairs", pairs, 1, 50);
         Commands.bounds("--seconds", seconds, 1, 60);
+        Commands.bounds("--turns", turns, 1, 100);
         Commands.bounds("--warm-up", warmUps, 0, 100);
         var _ = measured();
         other = Programs.launcher(other);
@@ -156,7 +156,7 @@ public final class PairBench implements Callable<Integer> {
             steps.say(title + ": building, if need be");
             facts.put(title, Programs.describe(processes, program(title)));
         }
-        facts.put("measured", pairs + " pairs of " + seconds + " s");
+        facts.put("measured", pairs + " pairs of " + turns + " x " + seconds + " s");
         Wrk.copyScripts(processes.directory());
         Results results = new Results();
         for (int number = 0; number < pairs; number++) {
@@ -191,11 +191,10 @@ public final class PairBench implements Callable<Integer> {
                 warmUp(builds.getLast());
             }
             for (Row row : measured()) {
-                for (Build build : builds) {
-                    double micros = row.cpuMicros(build, seconds);
-                    steps.say(pair + build.title() + ", " + row.title() + ": " + Report.decimal(micros));
-                    round.add(row.title(), build.title(), Map.of(FIGURE, micros));
-                }
+                cpuMicros(row.load(), builds).forEach((title, micros) -> {
+                    steps.say(pair + title + ", " + row.title() + ": " + Report.decimal(micros));
+                    round.add(row.title(), title, Map.of(FIGURE, micros));
+                });
             }
             for (Build build : builds) {
                 var _ = build.load().send(SET, SETS_BEFORE_KILL);
@@ -210,6 +209,26 @@ public final class PairBench implements Callable<Integer> {
             }
         }
         return round;
+    }
+
+    /** Returns the processor time for each request by build, with the background work that the requests cause. */
+    private Map<String, Double> cpuMicros(Load load, List<Build> builds) {
+        Map<String, Double> micros = new LinkedHashMap<>();
+        Map<String, Double> requests = new HashMap<>();
+        for (int turn = 0; turn < turns; turn++) {
+            for (Build build : turn % 2 == 0 ? builds : builds.reversed()) {
+                if (turn == 0) { // The server may have been idle, and have returned its memory.
+                    var _ = load.run(build, 1);
+                    build.process().awaitIdle();
+                }
+                double before = build.process().cpuMicros();
+                requests.merge(build.title(), load.run(build, seconds), Double::sum);
+                build.process().awaitIdle();
+                micros.merge(build.title(), build.process().cpuMicros() - before, Double::sum);
+            }
+        }
+        micros.replaceAll((title, sum) -> sum / requests.getOrDefault(title, Double.NaN));
+        return micros;
     }
 
     private Build start(Processes processes, String title) throws IOException {
