@@ -12,10 +12,10 @@ import java.util.random.RandomGenerator;
  */
 final class Sampler {
 
-    static final int PER_TICK = 10;
+    static final int PER_TICK = 5;
 
     /** Unused samples are saved up to this number. */
-    static final int SAVED_MAX = 2000;
+    static final int SAVED_MAX = 1000;
 
     /** A request has one more chance for each 16 KiB, so that rare large ones are not missed. */
     private static final int CHANCE_SHIFT = 14;
