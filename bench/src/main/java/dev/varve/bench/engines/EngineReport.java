@@ -4,6 +4,7 @@ import dev.varve.bench.harness.BarChart;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
+import dev.varve.bench.harness.Target;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -48,7 +49,9 @@ final class EngineReport {
      * @param notes further remarks, such as failures
      */
     EngineReport(Map<String, String> facts, List<Contender> contenders, Results results, List<String> notes) {
-        this.report = new Report(facts, results, EngineTargets.ALL);
+        List<Target> targets = new ArrayList<>(EngineTargets.ALL);
+        targets.addAll(EngineTargets.BESIDE_OLDER);
+        this.report = new Report(facts, results, targets);
         this.contenders = contenders;
         this.results = results;
         this.notes = notes;

@@ -5,7 +5,6 @@ import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.Target;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** Varve's targets in comparison with the other engines. */
 final class EngineTargets {
@@ -13,7 +12,7 @@ final class EngineTargets {
     private static final String BEST = "the best";
     private static final String AT_REST = "disk bytes at rest";
 
-    private static final List<Target> BESIDE_PEERS = List.of(
+    static final List<Target> ALL = List.of(
             faster(Workload.FILL_100, 1.2, Contender.ROCKSDB),
             faster(Workload.FILL_1K, 1.2, Contender.ROCKSDB),
             faster(Workload.OVERWRITE_1K, 0.9, Contender.ROCKSDB_BLOB),
@@ -52,10 +51,9 @@ final class EngineTargets {
             less(Workload.MIXED_1K, "p99.9 of reads", Series.P999_MICROS, 1),
             less(Workload.MIXED_1K, "p99.9 of writes", EngineFigures.WRITES_P999_MICROS, 1));
 
-    /** Also demands that no rate is below that of an older build. */
-    static final List<Target> ALL = Stream.concat(
-                    BESIDE_PEERS.stream(),
-                    Arrays.stream(Workload.values()).map(workload -> faster(workload, 1, Contender.OLDER)))
+    /** No rate should be below that of an older build. */
+    static final List<Target> BESIDE_OLDER = Arrays.stream(Workload.values())
+            .map(workload -> faster(workload, 1, Contender.OLDER))
             .toList();
 
     private EngineTargets() {}
