@@ -106,7 +106,11 @@ public final class StateMachine implements Closeable {
                 options, versions, keys, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
-        MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
+        MergePacer mergePacer = new MergePacer(
+                environment.ticker(),
+                pacer::waitsForMerges,
+                () -> keys.lookups() - visible.peekedBlocks(),
+                visible::revision);
         applier.beginReplay();
         this.log = directory.openLog(
                 segments,
