@@ -54,8 +54,16 @@ final class SampleLoad implements Closeable {
             "ZADD board # m:#",
             "XADD stream * f $",
             "SET s:# $ NX",
+            "MSET l:# $$$$ l:#:a $$$$",
+            "GET l:#",
+            "SET l:# $ NX",
+            "APPEND l:#:a #",
             "EXISTS s:#",
             "DEL n:#");
+
+    /** What client libraries and tools send on a new connection. */
+    private static final List<String> GREETINGS =
+            List.of("HELLO 2", "CLIENT SETINFO LIB-NAME sample", "CONFIG GET save", "SELECT 0", "PING");
 
     private final InetSocketAddress httpAddress;
     private final @Nullable InetSocketAddress respAddress;
@@ -100,6 +108,7 @@ final class SampleLoad implements Closeable {
             connect(resp, respAddress, rare);
             sendCommands(resp.subList(0, CONNECTIONS / 2), STRING_COMMANDS, 1);
             if (rare) {
+                sendCommands(List.of(resp.getLast()), GREETINGS, 1);
                 sendCommands(resp.subList(0, 2), STRING_COMMANDS, PIPELINE);
                 sendCommands(resp.subList(0, 4), RARE_COMMANDS, 1);
             }
