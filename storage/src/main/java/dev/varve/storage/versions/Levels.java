@@ -90,7 +90,7 @@ public record Levels(List<List<TableReader>> levels) {
 
     private Levels with(int level, List<TableReader> tables) {
         List<List<TableReader>> changed = new ArrayList<>(levels);
-        changed.set(level, List.copyOf(tables));
+        changed.set(level, tables.stream().toList()); // One class for all sizes, so that compiled code stays valid.
         return new Levels(List.copyOf(changed));
     }
 

@@ -35,7 +35,7 @@ public final class Version {
      */
     Version(Memtable active, List<Frozen> frozen, Levels tables) {
         this.active = active;
-        this.frozen = List.copyOf(frozen);
+        this.frozen = frozen.stream().toList(); // One class for all sizes, so that compiled code stays valid.
         this.tables = tables;
         this.ranges = new RangeCover(active, frozen, tables);
     }
