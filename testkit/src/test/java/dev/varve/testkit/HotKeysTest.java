@@ -19,6 +19,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.IncomingState;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
@@ -120,6 +121,24 @@ class HotKeysTest {
             }
             store.put(KEY, bytes("next"));
             assertThat(heat(store, KEY)).isEqualTo(bytes("next"));
+        }
+    }
+
+    @Test
+    void keysBecomeHotAfterAnEntryThatOnlyLogsTheTime() {
+        try (Store store = open()) {
+            store.put(KEY, bytes("first"));
+            CompletableFuture<Boolean> logged = new CompletableFuture<>();
+            store.writer()
+                    .prepare(
+                            new WriteBatch(),
+                            new FrameEncoder(0),
+                            Durability.MAJORITY,
+                            (revision, failure) -> logged.complete(failure == null))
+                    .submit();
+            assertThat(logged.join()).isTrue();
+
+            assertThat(heat(store, KEY)).isEqualTo(bytes("first"));
         }
     }
 

@@ -49,7 +49,7 @@ final class FetchedPaths {
                 int node = (int) (searches[i] >>> 32);
                 int place = (int) searches[i];
                 before[place] = node;
-                long link = nodes.getLong((int) Memtable.linkAt(node, place / EXPECTED_MAX));
+                long link = nodes.getLong(Memtable.linkAt(node, place / EXPECTED_MAX));
                 long negativeIfBelow = (link >> NODE_BITS) - digests[place % EXPECTED_MAX];
                 long negativeIfLinked = link | -link;
                 int ahead = (int) ((negativeIfBelow & negativeIfLinked) >> 63);

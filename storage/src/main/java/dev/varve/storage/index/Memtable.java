@@ -3,7 +3,6 @@ package dev.varve.storage.index;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.LazyMemory;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -80,18 +79,11 @@ public final class Memtable {
     /** The keys of range tombstones may take the memtable's size divided by this. */
     private static final int RANGE_TOMBSTONES_DIVISOR = 4;
 
-    private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN);
-    private static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT.withOrder(ByteOrder.LITTLE_ENDIAN);
-    private static final ValueLayout.OfByte BYTE = ValueLayout.JAVA_BYTE;
-    private static final ValueLayout.OfLong DEADLINE =
-            ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
-    private static final VarHandle LINK = LONG.varHandle();
-
     private final MemorySegment memory;
 
     /**
-     * The same memory, used for adding. In code that was just loaded, as when a store is opened, a buffer is several
-     * times faster than a segment.
+     * The same memory. A buffer is several times faster than a segment until the JVM has optimized the code, and that
+     * takes less time, too.
      */
     private final ByteBuffer buffer;
 
@@ -149,7 +141,7 @@ public final class Memtable {
         this.filter = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / FILTERED_BYTES))];
         long head = HEAD * 8L;
         for (int level = 0; level < MAX_HEIGHT; level++) {
-            LINK.setRelease(memory, linkAt(HEAD, level), 0L);
+            buffer.putLong(linkAt(HEAD, level), 0L);
         }
         used = head + KEY;
     }
@@ -167,8 +159,8 @@ public final class Memtable {
         return 8 * (HEAD + 1 + MAX_HEIGHT) + 2 * KEY + keyLength + inlineBytes + Long.BYTES;
     }
 
-    static long linkAt(int node, int level) {
-        return 8L * (node - level - 1);
+    static int linkAt(int node, int level) {
+        return 8 * (node - level - 1);
     }
 
     /**
@@ -278,12 +270,12 @@ public final class Memtable {
             int height = buffer.get(8 * node + HEIGHT);
             levels = Math.max(levels, height);
             for (int level = height - 1; level >= 0; level--) {
-                buffer.putLong((int) linkAt(path[level], level), links[i]);
+                buffer.putLong(linkAt(path[level], level), links[i]);
                 path[level] = node;
             }
         }
         for (int level = 0; level < MAX_HEIGHT; level++) {
-            buffer.putLong((int) linkAt(path[level], level), 0L);
+            buffer.putLong(linkAt(path[level], level), 0L);
         }
         count = unlinkedCount;
         entries.setRelease(count);
@@ -319,10 +311,11 @@ public final class Memtable {
     private void link(long link, int height) {
         int node = (int) link & NODE_MASK;
         for (int level = 0; level < height; level++) {
-            LINK.set(memory, linkAt(node, level), link(path[level], level));
+            buffer.putLong(linkAt(node, level), link(path[level], level));
         }
         for (int level = 0; level < height; level++) {
-            LINK.setRelease(memory, linkAt(path[level], level), link);
+            VarHandle.releaseFence();
+            buffer.putLong(linkAt(path[level], level), link);
         }
         levels = Math.max(levels, height);
         entries.setRelease(++count);
@@ -336,7 +329,9 @@ public final class Memtable {
     }
 
     private long link(int node, int level) {
-        return (long) LINK.getAcquire(memory, linkAt(node, level));
+        long link = buffer.getLong(linkAt(node, level)); // HotSpot accesses an aligned long in one piece.
+        VarHandle.acquireFence();
+        return link;
     }
 
     /** The next node at a level, or 0. */
@@ -430,21 +425,21 @@ public final class Memtable {
 
     /** Compares a node with (key, revision) in index order. */
     private int compare(int node, long head, byte[] indexKey, int keyLength, long revision) {
-        long at = 8L * node;
-        int byHead = Long.compareUnsigned(memory.get(LONG, at), head);
+        int at = 8 * node;
+        int byHead = Long.compareUnsigned(buffer.getLong(at), head);
         if (byHead != 0) {
             return byHead;
         }
         int byKey = compareKeys(at, indexKey, keyLength);
-        return byKey != 0 ? byKey : Long.compare(revision, memory.get(LONG, at + REVISION));
+        return byKey != 0 ? byKey : Long.compare(revision, buffer.getLong(at + REVISION));
     }
 
-    private int compareKeys(long at, byte[] indexKey, int keyLength) {
-        int length = memory.get(INT, at + KEY_LENGTH);
-        long bytes = at + KEY;
+    private int compareKeys(int at, byte[] indexKey, int keyLength) {
+        int length = buffer.getInt(at + KEY_LENGTH);
+        int bytes = at + KEY;
         int common = Math.min(length, keyLength);
         for (int i = Math.min(8, common); i < common; i++) {
-            int difference = Byte.compareUnsigned(memory.get(BYTE, bytes + i), indexKey[i]);
+            int difference = Byte.compareUnsigned(buffer.get(bytes + i), indexKey[i]);
             if (difference != 0) {
                 return difference;
             }
@@ -484,8 +479,8 @@ public final class Memtable {
         if (node == 0) {
             return null;
         }
-        long at = 8L * node;
-        if (memory.get(LONG, at) != IndexKey.head(indexKey, indexKey.length)
+        int at = 8 * node;
+        if (buffer.getLong(at) != IndexKey.head(indexKey, indexKey.length)
                 || compareKeys(at, indexKey, indexKey.length) != 0) {
             return null;
         }
@@ -498,45 +493,45 @@ public final class Memtable {
     }
 
     int keyLength(int node) {
-        return memory.get(INT, 8L * node + KEY_LENGTH);
+        return buffer.getInt(8 * node + KEY_LENGTH);
     }
 
     /** Copies a node's key to the start of an array that is large enough. */
     void copyKey(int node, byte[] target) {
-        MemorySegment.copy(memory, BYTE, 8L * node + KEY, target, 0, keyLength(node));
+        buffer.get(8 * node + KEY, target, 0, keyLength(node));
     }
 
     int valueLength(int node) {
-        return memory.get(INT, 8L * node + VALUE_LENGTH);
+        return buffer.getInt(8 * node + VALUE_LENGTH);
     }
 
     long revision(int node) {
-        return memory.get(LONG, 8L * node + REVISION);
+        return buffer.getLong(8 * node + REVISION);
     }
 
     IndexEntry entry(int node) {
-        return entryAt(8L * node);
+        return entryAt(8 * node);
     }
 
-    private IndexEntry entryAt(long at) {
-        byte kind = memory.get(BYTE, at + KIND);
-        int valueLength = memory.get(INT, at + VALUE_LENGTH);
-        long end = at + KEY + memory.get(INT, at + KEY_LENGTH);
-        int flags = memory.get(BYTE, at + FLAGS);
+    private IndexEntry entryAt(int at) {
+        byte kind = buffer.get(at + KIND);
+        int valueLength = buffer.getInt(at + VALUE_LENGTH);
+        int end = at + KEY + buffer.getInt(at + KEY_LENGTH);
+        int flags = buffer.get(at + FLAGS);
         byte[] value = null;
         if (kind == EntryKind.INLINE) {
             value = new byte[valueLength];
-            MemorySegment.copy(memory, BYTE, end, value, 0, valueLength);
+            buffer.get(end, value, 0, valueLength);
             end += valueLength;
         }
         return new IndexEntry(
                 kind,
-                memory.get(LONG, at + REVISION),
-                memory.get(LONG, at + POSITION),
+                buffer.getLong(at + REVISION),
+                buffer.getLong(at + POSITION),
                 valueLength,
-                memory.get(INT, at + CHECKSUM),
+                buffer.getInt(at + CHECKSUM),
                 value,
-                (flags & Frames.EXPIRES) == 0 ? 0 : memory.get(DEADLINE, end),
+                (flags & Frames.EXPIRES) == 0 ? 0 : buffer.getLong(end),
                 (flags & Frames.ATTRIBUTES) != 0);
     }
 

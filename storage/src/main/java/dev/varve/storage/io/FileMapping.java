@@ -30,7 +30,7 @@ final class FileMapping {
     private final Arena arena = Arena.ofShared();
 
     /** The mapped window; null before the first use. Written under this. */
-    private volatile @Nullable MemorySegment window;
+    private volatile @Nullable ByteBuffer window;
 
     /** Offset of the window in the file. Used by the writing thread. */
     private long windowBegin;
@@ -59,17 +59,17 @@ final class FileMapping {
         }
         long at = position;
         while (source.hasRemaining()) {
-            MemorySegment target = window;
-            if (target == null || at < windowBegin || at - windowBegin >= target.byteSize()) {
+            ByteBuffer target = window;
+            if (target == null || at < windowBegin || at - windowBegin >= target.capacity()) {
                 target = move(at - at % WINDOW_BYTES);
                 if (target == null) {
                     return false;
                 }
             }
-            long offset = at - windowBegin;
-            int length = (int) Math.min(source.remaining(), target.byteSize() - offset);
+            int offset = (int) (at - windowBegin);
+            int length = Math.min(source.remaining(), target.capacity() - offset);
             try {
-                MemorySegment.copy(MemorySegment.ofBuffer(source), 0, target, offset, length);
+                target.put(offset, source, source.position(), length);
             } catch (IllegalStateException e) {
                 throw new ClosedChannelException();
             }
@@ -80,16 +80,17 @@ final class FileMapping {
     }
 
     /** Moves the window to an offset of the file and returns it, or null if the system refuses. */
-    private synchronized @Nullable MemorySegment move(long begin) throws IOException {
+    private synchronized @Nullable ByteBuffer move(long begin) throws IOException {
         if (ended) {
             return null;
         }
-        MemorySegment moved = window;
+        ByteBuffer moved = window;
         if (moved == null) {
-            moved = file.map(true, begin, Math.min(WINDOW_BYTES, size), arena);
+            MemorySegment mapped = file.map(true, begin, Math.min(WINDOW_BYTES, size), arena);
+            moved = mapped == null ? null : mapped.asByteBuffer();
             ended = moved == null;
         } else {
-            ended = !file.remap(moved, begin);
+            ended = !file.remap(MemorySegment.ofBuffer(moved), begin);
         }
         windowBegin = begin;
         window = ended ? null : moved;

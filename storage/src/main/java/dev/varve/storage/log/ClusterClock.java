@@ -115,7 +115,7 @@ public final class ClusterClock {
      */
     public long stamp(FrameEncoder frames, boolean first) {
         Point now = now();
-        if (now.equals(unlogged)) {
+        if (unlogged != null && now.equals(unlogged)) {
             TimeJumps.add(frames, first, now.jumpedMicros);
         }
         return micros(now, ticker.elapsedNanos());

@@ -24,7 +24,7 @@ public final class FrameReader {
     private static final int LARGEST_KEPT = 64 << 10;
 
     private final CRC32C crc = new CRC32C();
-    private ByteBuffer whole = ByteBuffer.allocate(2 << 10);
+    private byte[] whole = new byte[2 << 10];
     private byte[] head = new byte[256];
     private ByteBuffer headView = view(head);
 
@@ -56,11 +56,23 @@ public final class FrameReader {
             throws IOException {
         int headLength = prepareHead(flags, deadlineMicros, key);
         segment.requireBytes(offset, (long) headLength + storedLength);
-        byte[] stored = new byte[storedLength];
+
+        boolean compressed = (flags & Frames.CODEC_MASK) != Frames.NO_CODEC;
         try {
-            return read(segment, offset, headLength, stored, reach)
-                    ? checked(segment, offset, key, flags, deadlineMicros, headLength, stored, originalLength)
-                    : null;
+            if (reach != ReadMode.MEMORY && segment.file().readMapped(head, 0, headLength, offset)) {
+                byte[] stored = compressed ? room(storedLength) : new byte[storedLength];
+                if (segment.file().readMapped(stored, 0, storedLength, (long) offset + headLength)) {
+                    verify(segment, offset, headLength, stored, 0, storedLength);
+                    requireMatch(segment, offset, key, flags, deadlineMicros, headLength, originalLength);
+                    return compressed
+                            ? decompress(segment, offset, flags, stored, 0, storedLength, originalLength)
+                            : stored;
+                }
+            }
+            byte[] frame = reach == ReadMode.MAPPING ? null : read(segment, offset, headLength + storedLength, reach);
+            return frame == null
+                    ? null
+                    : valueIn(frame, 0, segment, offset, key, flags, deadlineMicros, storedLength, originalLength);
         } catch (InternalError e) {
             throw CorruptionException.unreadable(segment.name().toString(), offset, new IOException(e));
         }
@@ -84,8 +96,12 @@ public final class FrameReader {
             throws IOException {
         int headLength = prepareHead(flags, deadlineMicros, key);
         System.arraycopy(bytes, at, head, 0, headLength);
-        byte[] stored = Arrays.copyOfRange(bytes, at + headLength, at + headLength + storedLength);
-        return checked(segment, offset, key, flags, deadlineMicros, headLength, stored, originalLength);
+        int from = at + headLength;
+        verify(segment, offset, headLength, bytes, from, storedLength);
+        requireMatch(segment, offset, key, flags, deadlineMicros, headLength, originalLength);
+        return (flags & Frames.CODEC_MASK) == Frames.NO_CODEC
+                ? Arrays.copyOfRange(bytes, from, from + storedLength)
+                : decompress(segment, offset, flags, bytes, from, storedLength, originalLength);
     }
 
     private int prepareHead(int flags, long deadlineMicros, byte[] key) {
@@ -97,17 +113,9 @@ public final class FrameReader {
         return length;
     }
 
-    private byte[] checked(
-            Segment segment,
-            int offset,
-            byte[] key,
-            int flags,
-            long deadlineMicros,
-            int headLength,
-            byte[] stored,
-            int originalLength)
-            throws IOException {
-        verify(segment, offset, headLength, stored);
+    private void requireMatch(
+            Segment segment, int offset, byte[] key, int flags, long deadlineMicros, int headLength, int originalLength)
+            throws CorruptionException {
         int codec = flags & Frames.CODEC_MASK;
         if (headView.get(4) != FrameKind.PUT
                 || (headView.get(5) & ~Frames.FIRST) != Frames.withDeadline(flags, deadlineMicros)
@@ -117,57 +125,51 @@ public final class FrameReader {
                 || !Arrays.equals(head, headLength - key.length, headLength, key, 0, key.length)) {
             throw damaged(segment, offset, "the frame does not match its index entry");
         }
-        if (codec == Frames.NO_CODEC) {
-            return stored;
-        }
+    }
+
+    private static byte[] decompress(
+            Segment segment, int offset, int flags, byte[] bytes, int from, int length, int originalLength)
+            throws IOException {
         try {
-            return Codec.ofFlags(codec).decompress(stored, 0, stored.length, originalLength);
+            return Codec.ofFlags(flags).decompress(bytes, from, length, originalLength);
         } catch (IllegalArgumentException e) {
             throw damaged(segment, offset, "a value cannot be decompressed: " + e.getMessage());
         }
     }
 
-    private boolean read(Segment segment, int offset, int headLength, byte[] stored, ReadMode reach)
-            throws IOException {
-        if (reach != ReadMode.MEMORY
-                && segment.file().readMapped(head, 0, headLength, offset)
-                && segment.file().readMapped(stored, 0, stored.length, (long) offset + headLength)) {
-            return true;
-        }
-        if (reach == ReadMode.MAPPING) {
-            return false;
-        }
-        int length = headLength + stored.length;
-        ByteBuffer frame = room(length);
+    /** Returns an array that starts with the frame; null if {@code reach} does not allow to read it. */
+    private byte @Nullable [] read(Segment segment, int offset, int length, ReadMode reach) throws IOException {
+        byte[] bytes = room(length);
+        ByteBuffer frame = ByteBuffer.wrap(bytes, 0, length);
         if (reach == ReadMode.MEMORY) {
             if (!segment.file().readResident(frame, offset)) {
-                return false;
+                return null;
             }
         } else if (segment.read(frame, offset) < length) {
             throw damaged(segment, offset, "the file ends within a value");
         }
-        frame.get(0, head, 0, headLength).get(headLength, stored);
-        return true;
+        return bytes;
     }
 
-    private ByteBuffer room(int length) {
+    private byte[] room(int length) {
         if (length > LARGEST_KEPT) {
-            return ByteBuffer.allocate(length);
+            return new byte[length];
         }
-        if (length > whole.capacity()) {
-            whole = ByteBuffer.allocate(Math.min(LARGEST_KEPT, 2 * length));
+        if (length > whole.length) {
+            whole = new byte[Math.min(LARGEST_KEPT, 2 * length)];
         }
-        return whole.clear().limit(length);
+        return whole;
     }
 
-    private void verify(Segment segment, int offset, int headLength, byte[] stored) throws IOException {
+    private void verify(Segment segment, int offset, int headLength, byte[] bytes, int from, int length)
+            throws IOException {
         int flags = Byte.toUnsignedInt(headView.get(5));
-        if (Frames.length(headView, 0) != (long) headLength + stored.length) {
-            throw damaged(segment, offset, "expected a frame of " + ((long) headLength + stored.length) + " bytes");
+        if (Frames.length(headView, 0) != (long) headLength + length) {
+            throw damaged(segment, offset, "expected a frame of " + ((long) headLength + length) + " bytes");
         }
         crc.reset();
         crc.update(head, Integer.BYTES, headLength - Integer.BYTES);
-        crc.update(stored, 0, stored.length);
+        crc.update(bytes, from, length);
         if (headView.getInt(0) != ((int) crc.getValue() ^ Checksum.salt(segment.id(), offset))) {
             throw damaged(segment, offset, "a frame's checksum does not match");
         }

@@ -47,7 +47,7 @@ public final class GroupCommit implements AutoCloseable {
      * How often a writer checks whether the previous commit is over. This takes some microseconds, as long as a commit
      * without an fsync.
      */
-    private static final int SPINS = 200;
+    private static final int SPINS = 1000;
 
     private final Log log;
     private final Sink sink;
@@ -202,12 +202,9 @@ public final class GroupCommit implements AutoCloseable {
         } finally {
             appendLock.unlock();
         }
-        if (!write.force) {
-            commitUnforced(group);
-        } else if ((completing || (alone && !Thread.currentThread().isVirtual())) && commitLock.tryLock()) {
+        boolean mayForce = completing || (alone && !Thread.currentThread().isVirtual());
+        if (write.force ? lockOrWakeSyncer(mayForce) : lockUnlessCommitted(group)) {
             commitAndUnlock(group);
-        } else {
-            wakeSyncer();
         }
         await(group);
     }
@@ -276,23 +273,35 @@ public final class GroupCommit implements AutoCloseable {
     /** The number and size of writes that wait for their commit. */
     public record PendingSize(int writes, long bytes) {}
 
-    /** Commits the group, unless another thread commits it first. Spins while it waits for that thread. */
-    private void commitUnforced(Group group) {
-        for (int i = 0; i < SPINS && !group.done.isDone(); i++) {
+    /** Returns true if the writer has got the commit lock. Otherwise the syncer commits its write. */
+    private boolean lockOrWakeSyncer(boolean mayCommit) {
+        if (mayCommit && commitLock.tryLock()) {
+            return true;
+        }
+        wakeSyncer();
+        return false;
+    }
+
+    /**
+     * Takes the commit lock, or returns false if another thread commits the group first. The commit must stay outside
+     * of this loop: the JVM would compile the whole write path into it, and again after each wrong guess.
+     */
+    private boolean lockUnlessCommitted(Group group) {
+        for (int spins = 0; !group.done.isDone(); spins++) {
             if (commitLock.tryLock()) {
-                commitAndUnlock(group);
-                return;
+                return true;
+            } else if (spins == SPINS) {
+                commitLock.lock();
+                return true;
             }
             Thread.onSpinWait();
         }
-        if (!group.done.isDone()) {
-            commitLock.lock();
-            commitAndUnlock(group);
-        }
+        return false;
     }
 
     /**
      * Commits the group unless it is already committed. The caller holds the commit lock, which this method releases.
+     * Later writes need no help: each writer commits its own group or wakes the syncer.
      */
     private void commitAndUnlock(Group group) {
         try {
@@ -301,9 +310,6 @@ public final class GroupCommit implements AutoCloseable {
             }
         } finally {
             commitLock.unlock();
-        }
-        if (pendingWrites > 0) {
-            wakeSyncer();
         }
     }
 

@@ -172,7 +172,9 @@ public final class Applier {
      * @param saltedWith id of the segment if the checksums are salted, as on disk; else 0
      */
     private void writes(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
-        keys.beginWrites(entry.firstRevision());
+        if (payload.limit() > 0) { // An entry that only logs the time never reaches its first revision.
+            keys.beginWrites(entry.firstRevision());
+        }
         long revision = entry.firstRevision() - 1;
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;

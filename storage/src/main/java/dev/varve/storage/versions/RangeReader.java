@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * Reads a range as of a registered revision, in chunks. Each chunk takes the current version, continues where the last
  * chunk ended, and releases the version. So between two chunks the reader holds neither files nor memtables.
  *
- * <p>The first chunk is as large as the last ranges were ({@link RangeLengths}). Each later chunk is a quarter of all
- * entries read before, since the caller may stop, and entries read ahead are then wasted. While values are not
+ * <p>The first chunks have as many entries as the last ranges had ({@link RangeLengths}). Each later chunk is a quarter
+ * of all entries read before, since the caller may stop, and entries read ahead are then wasted. While values are not
  * memory-mapped, each chunk is instead twice as large as the last one, since one chunk reads its values in parallel.
  * Not thread-safe.
  */
@@ -64,6 +64,9 @@ public final class RangeReader implements Closeable {
 
     private int lastLength = -1;
 
+    /** The number of entries that the caller probably wants. */
+    private int expected;
+
     private int chunkEntries;
     private Predicate<RangeItem> expired = item -> false;
     private Consumer<IOException> onFailure = failure -> {};
@@ -104,7 +107,8 @@ public final class RangeReader implements Closeable {
         this.revision = revision;
         this.snapshots = snapshots;
         this.lengths = lengths;
-        this.chunkEntries = Math.clamp(lengths.expected(), MIN_CHUNK_ENTRIES, MAX_CHUNK_ENTRIES);
+        this.expected = Math.clamp(lengths.expected(), MIN_CHUNK_ENTRIES, MAX_CHUNK_ENTRIES);
+        this.chunkEntries = expected;
     }
 
     /** Skips the entries that have expired, before their values are read. Asks only about those with a deadline. */
@@ -127,6 +131,7 @@ public final class RangeReader implements Closeable {
 
     /** Starts with a small chunk, whatever earlier ranges returned. For readers that often stop after one entry. */
     public RangeReader startingSmall() {
+        expected = 1;
         chunkEntries = 1;
         return this;
     }
@@ -214,8 +219,9 @@ public final class RangeReader implements Closeable {
             goOnBehind(chunk.getLast().indexKey());
         }
         read += chunk.size();
-        long next = mapped ? read / READ_DIVISOR : 2L * chunkEntries;
-        chunkEntries = Math.clamp(next, MIN_CHUNK_ENTRIES, MAX_CHUNK_ENTRIES);
+        long next = mapped ? read / READ_DIVISOR : 2L * Math.max(chunkEntries, expected);
+        chunkEntries =
+                read < expected ? (int) (expected - read) : Math.clamp(next, MIN_CHUNK_ENTRIES, MAX_CHUNK_ENTRIES);
         return 0;
     }
 

@@ -139,6 +139,21 @@ class RangeReaderTest {
         assertThat(chunks(true, 1)).containsExactly(512);
     }
 
+    @Test
+    void aPageOfLargeValuesIsNotReadBeyondItsUsualEnd() throws IOException {
+        for (int i = 0; i < 300; i++) {
+            put(number(i), 1, "v".repeat(4096));
+        }
+        readAndClose(100);
+        readAndClose(100);
+
+        assertThat(chunks(true, 100)).containsExactly(64, 36);
+        assertThat(chunks(false, 100)).containsExactly(64, 36);
+
+        readAndClose(65);
+        assertThat(chunks(false, 66)).as("after a short remainder").containsExactly(64, 1, 64);
+    }
+
     private void readAndClose(int asked) throws IOException {
         try (RangeReader reader = reader(null, null, true, 1)) {
             for (int i = 0; i < asked; i++) {
