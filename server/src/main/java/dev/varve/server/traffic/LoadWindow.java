@@ -94,7 +94,9 @@ final class LoadWindow {
                 sketch.addTo(sums);
             }
         }
-        sums.values().removeIf(amounts -> !amounts.isSignificant());
+        for (ShownKey name : List.copyOf(sums.keySet())) {
+            sums.computeIfPresent(name, (_, amounts) -> amounts.reliable());
+        }
         Set<Map.Entry<ShownKey, Amounts>> leaders = new LinkedHashSet<>();
         for (int i = 0; i < Amounts.MEASURES; i++) {
             int measure = i;

@@ -96,6 +96,20 @@ class BusiestLoadTest {
         assertThat(window(1).total().reads()).isCloseTo(2_000_000, withinPercentage(15));
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void aBusyKeyStaysFirstWhenAFloodAddsHeavySamplesOfIt(int heavy) {
+        run(1, 200, BusiestLoadTest::tenthIsHot);
+        traffic.busiest().add(request(Access.READS, 100, "k:1"), 2000, nanos);
+        for (int i = 0; i < heavy; i++) {
+            traffic.busiest().add(tenthIsHot(0), 1000, nanos);
+        }
+
+        TopLoad.Entry first = window(0).keys().getFirst();
+        assertThat(first.name()).hasToString("app/hot");
+        assertThat(first.load()).isEqualTo(new TopLoad.Load(0, 20 + heavy, 0, 100L * (20 + heavy)));
+    }
+
     @Test
     void loadLeavesTheWindowsWhileTheServerIsIdle() {
         run(1, 10, BusiestLoadTest::tenthIsHot);
