@@ -3,8 +3,10 @@ package dev.varve.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.Changes;
+import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Health;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -226,6 +228,50 @@ class CollectionAtRestTest {
             assertThat(store.stats().fileBytes()).isLessThan(DATA_BYTES / 5);
             assertThat(store.stats().movedBytes()).isLessThan(DATA_BYTES * 101 / 100);
             assertHolds(store, KEYS);
+        }
+    }
+
+    /** Reads that need few blocks of tables. */
+    enum Reads {
+        HOT_KEY,
+        LARGE_VALUE,
+        SCAN
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void everyKindOfReadDelaysIt(Reads reads) {
+        try (Store store = filled(OPTIONS)) {
+            store.put(key(KEYS), new byte[512 << 10]);
+            for (int i = 0; i < 3; i++) {
+                switch (reads) {
+                    case HOT_KEY -> IntStream.range(0, 2_000).forEach(_ -> lookUp(store, key(0)));
+                    case LARGE_VALUE ->
+                        IntStream.range(0, 20)
+                                .forEach(_ -> assertThat(store.get(key(KEYS))).isNotEmpty());
+                    case SCAN -> scan(store);
+                }
+                pass(store, Duration.ofSeconds(6));
+            }
+            assertThat(store.stats().movedBytes()).isZero();
+        }
+    }
+
+    /** Reads an entry as commands do, which does not count as a get. */
+    private static void lookUp(Store store, byte[] key) {
+        try {
+            assertThat(store.state().read(0, key, Long.MAX_VALUE, false, _ -> false))
+                    .isNotNull();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void scan(Store store) {
+        try (Cursor cursor = store.range(KeyRange.all())) {
+            while (cursor.next()) {
+                assertThat(cursor.value()).isNotEmpty();
+            }
         }
     }
 

@@ -7,11 +7,16 @@ import dev.varve.storage.Health;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
@@ -32,6 +37,16 @@ class IdleShrinkTest {
     private static final long SMALL_BYTES = 1 << 20;
 
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
+    private volatile Runnable onClock = () -> {};
+
+    private long nanos() {
+        onClock.run();
+        return machine.clock().nanos();
+    }
+
+    private static boolean isSyncer() {
+        return Thread.currentThread().getName().equals("varve-syncer");
+    }
 
     private Store open(SimulatedFileSystem files) {
         return Store.open(
@@ -42,7 +57,8 @@ class IdleShrinkTest {
 
     /** A store with one key, in which there were many. */
     private Store emptied() {
-        Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+        Environment environment = new Environment(machine.files(), this::nanos, machine.clock(), new Random(1));
+        Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, environment);
         store.put(KEPT, new byte[100], Durability.LEADER);
         for (int i = 0; i < VALUES; i++) {
             store.put(key(i), new byte[64 << 10], Durability.ACCEPTED);
@@ -70,6 +86,7 @@ class IdleShrinkTest {
 
     private void awaitSmall() {
         while (bytes() > SMALL_BYTES) {
+            assertThat(Thread.currentThread().isInterrupted()).as("timed out").isFalse();
             rest();
         }
     }
@@ -92,6 +109,36 @@ class IdleShrinkTest {
             assertThat(store.get(key(19))).hasSize(64 << 10);
         }
         try (Store store = open(machine.files())) {
+            assertWhole(store);
+        }
+    }
+
+    @Test
+    void aCommitThatOnlyLogsTheTimeDelaysItAndDoesNotEndIt() {
+        try (Store store = emptied()) {
+            store.compact();
+            CompletableFuture<Boolean> commits = new CompletableFuture<>();
+            CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
+            machine.files().watch(call -> {
+                if (isSyncer()) {
+                    commits.complete(true);
+                }
+            });
+            onClock = () -> { // The syncer reads the clock after its fsync.
+                if (isSyncer() && commits.isDone()) {
+                    mayEnd.join();
+                }
+            };
+            store.writer()
+                    .prepare(new WriteBatch(), new FrameEncoder(0), Durability.MAJORITY, (_, _) -> {})
+                    .submit();
+            commits.join();
+            for (int i = 0; i < 100; i++) {
+                rest();
+            }
+            mayEnd.complete(true);
+
+            awaitSmall();
             assertWhole(store);
         }
     }

@@ -125,10 +125,7 @@ public final class StateMachine implements Closeable {
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
         this.holds = new Holds(log, environment.ticker());
-        this.quiet = new Quiet(
-                environment.ticker(),
-                () -> listener.load() + cache.lookups() - visible.peekedBlocks(),
-                holds::keepFiles);
+        this.quiet = new Quiet(environment.ticker(), () -> listener.load() + visible.readLoad(), holds::keepFiles);
         try {
             applier.endReplay();
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {

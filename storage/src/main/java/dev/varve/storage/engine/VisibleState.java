@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,9 @@ final class VisibleState implements Closeable {
     /** More keys would leave the processor's cache before they are read. */
     private static final int EXPECTED_MAX = 256;
 
+    /** Reading this many bytes of values is about as much work as a lookup. */
+    private static final int LOAD_BYTES = 4 << 10;
+
     private final VersionSet versions;
     private final SnapshotRegistry snapshots;
     private final ValueReader values;
@@ -44,6 +48,7 @@ final class VisibleState implements Closeable {
     private final ValueFetcher fetcher;
     private final RangeLengths rangeLengths = new RangeLengths();
     private final AtomicLong peekedBlocks = new AtomicLong();
+    private final LongAdder largeValueBytes = new LongAdder();
 
     /** The last revision that readers see. Invariant: everything up to it has been applied. */
     private volatile long revision;
@@ -173,6 +178,11 @@ final class VisibleState implements Closeable {
         return peekedBlocks.get();
     }
 
+    /** The load of readers so far, counted in lookups. */
+    long readLoad() {
+        return keys.lookups() - peekedBlocks() + (largeValueBytes.sum() + fetcher.fetchedBytes()) / LOAD_BYTES;
+    }
+
     /** See {@link StateMachine#expect}. */
     void expect(int keyspace, List<byte[]> coming) {
         long[] hashes = new long[Math.min(coming.size(), EXPECTED_MAX)];
@@ -213,6 +223,9 @@ final class VisibleState implements Closeable {
         }
         if (resident && entry.valueLength() > RESIDENT_BYTES_MAX) {
             return IndexEntry.COLD;
+        }
+        if (entry.valueLength() >= LOAD_BYTES) {
+            largeValueBytes.add(entry.valueLength());
         }
         byte[] value = values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
         return value == null ? IndexEntry.COLD : entry.withValue(value);

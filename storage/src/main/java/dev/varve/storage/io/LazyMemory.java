@@ -35,13 +35,14 @@ public final class LazyMemory {
     /**
      * Returns the pages of unused memory to the system now, without waiting for the garbage collector.
      *
-     * @param memory the result of {@link #allocate}; its contents are lost. Nothing happens unless its size is a
-     *     multiple of 64 KiB
+     * @param memory the result of {@link #allocate}; its contents are lost. What lies after the last multiple of
+     *     64 KiB stays in use
      */
     public static void discard(MemorySegment memory) {
         LinuxCalls calls = LinuxCalls.instance();
-        if (calls != null && memory.byteSize() % LARGEST_PAGE == 0) {
-            calls.discard(memory);
+        long pages = memory.byteSize() / LARGEST_PAGE;
+        if (calls != null && pages > 0) {
+            calls.discard(memory.asSlice(0, pages * LARGEST_PAGE));
         }
     }
 

@@ -36,26 +36,33 @@ public final class SegmentShrinker {
         return capacity / OVERSIZE > Math.max(wantedBytes, allocator.preparedBytes());
     }
 
+    /** What became of an attempt to shrink the last segment. */
+    public enum Outcome {
+        SHRUNK,
+        /** A commit was running, so a later attempt may succeed. */
+        BUSY,
+        NO_GAIN
+    }
+
     /**
      * Seals a large last segment, and lets the log continue in a small one.
      *
      * @param wantedBytes size of the new segment
-     * @return true if the log continues in another segment
      */
-    public boolean shrinkLast(long wantedBytes) throws IOException {
+    public Outcome shrinkLast(long wantedBytes) throws IOException {
         Segment before = writer.active();
         if (!allocator.fitSpare(wantedBytes, false)) {
-            return false;
+            return Outcome.NO_GAIN;
         }
         if (!log.commitLock().tryLock()) { // The commit may wait for the flusher, on whose thread this runs.
-            return false;
+            return Outcome.BUSY;
         }
         try {
             log.seal(Set.of(before.id()));
         } finally {
             log.commitLock().unlock();
         }
-        return writer.active() != before;
+        return writer.active() != before ? Outcome.SHRUNK : Outcome.NO_GAIN;
     }
 
     /**

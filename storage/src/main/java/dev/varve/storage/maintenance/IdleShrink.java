@@ -3,6 +3,7 @@ package dev.varve.storage.maintenance;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.SegmentShrinker;
+import dev.varve.storage.log.SegmentShrinker.Outcome;
 import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.Version;
@@ -94,7 +95,7 @@ public final class IdleShrink {
                 unshrinkable = version.tables();
             } else if (applier.applied().index() > checkpointIndex.getAsLong()) {
                 applier.freezeUnlessOneWaits(); // A later call finds it flushed.
-            } else if (!shrink(wanted)) {
+            } else if (shrink(wanted) == Outcome.NO_GAIN) {
                 unshrinkable = version.tables();
             }
         } finally {
@@ -102,17 +103,17 @@ public final class IdleShrink {
         }
     }
 
-    private boolean shrink(long wanted) {
+    private Outcome shrink(long wanted) {
         try {
-            if (!segments.shrinkLast(wanted)) {
-                return false;
+            Outcome outcome = segments.shrinkLast(wanted);
+            if (outcome == Outcome.SHRUNK) {
+                release.run();
+                segments.shrinkSpare(wanted); // It was made for a store that is being written.
             }
-            release.run();
-            segments.shrinkSpare(wanted); // It was made for a store that is being written.
-            return true;
+            return outcome;
         } catch (IOException e) {
             logger.warn("The log keeps its large segments until the next write: {}", e.getMessage());
-            return false;
+            return Outcome.NO_GAIN;
         }
     }
 

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * Fetches the values of many entries. Memory-mapped values are copied one after another. The others are sorted by
@@ -26,6 +27,7 @@ public final class ValueFetcher implements RangeReader.Values, Closeable {
 
     private final ValueReader values;
     private final ReadThreads threads = new ReadThreads();
+    private final LongAdder fetchedBytes = new LongAdder();
 
     public ValueFetcher(ValueReader values) {
         this.values = values;
@@ -40,11 +42,16 @@ public final class ValueFetcher implements RangeReader.Values, Closeable {
     @Override
     public boolean fetch(List<RangeItem> items) throws IOException {
         List<RangeItem> cold = new ArrayList<>();
+        long bytes = 0;
         for (RangeItem item : items) {
-            if (!item.isFetched() && !read(item, ReadMode.MAPPING)) {
-                cold.add(item);
+            if (!item.isFetched()) {
+                bytes += item.entry().valueLength();
+                if (!read(item, ReadMode.MAPPING)) {
+                    cold.add(item);
+                }
             }
         }
+        fetchedBytes.add(bytes);
         List<Runnable> tasks = new ArrayList<>();
         for (Run run : runs(cold)) {
             if (!tryRead(run)) {
@@ -55,6 +62,11 @@ public final class ValueFetcher implements RangeReader.Values, Closeable {
             threads.run(tasks);
         }
         return cold.isEmpty();
+    }
+
+    /** The size of all values that were fetched so far. */
+    public long fetchedBytes() {
+        return fetchedBytes.sum();
     }
 
     /** Reads a single value; false if {@code reach} does not allow to read it. */

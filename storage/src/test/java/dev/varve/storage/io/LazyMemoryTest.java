@@ -38,11 +38,12 @@ class LazyMemoryTest {
     }
 
     @Test
-    void whatDoesNotEndWithAPageIsLeftAlone() {
-        MemorySegment memory = LazyMemory.allocate(BYTES);
+    @EnabledOnOs(OS.LINUX)
+    void memoryOfAnySizeIsDiscardedUpToItsLastWholePage() {
+        MemorySegment memory = LazyMemory.allocate((3 << 20) + 100);
         memory.fill((byte) 7);
         LazyMemory.discard(memory);
-        assertThat(memory.get(ValueLayout.JAVA_BYTE, 0)).isEqualTo((byte) 7);
+        assertThat(memory.mismatch(Arena.ofAuto().allocate(memory.byteSize()))).isEqualTo(3 << 20);
     }
 
     @Test
