@@ -104,6 +104,18 @@ class LargeValuesTest {
         assertThat(Objects.requireNonNull(log.applied(key(0))).value()).hasSize(4000);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRefusedCopyNeedsNoValue(boolean cold) {
+        makeCold(cold);
+        Answer refused = finish(List.of(new Operation.Copy(key(0), key(1), false, false)));
+        assertThat(refused.results).singleElement().extracting(Result::number).isEqualTo(0L);
+        assertThat(log.valueReads).isZero();
+
+        finish(List.of(new Operation.Copy(key(0), key(KEYS), false, false)));
+        assertThat(Objects.requireNonNull(log.applied(key(KEYS))).value()).hasSize(4000);
+    }
+
     @Test
     void aLengthDecidesAConditionOrACounterWithoutTheValue() {
         makeCold(true);

@@ -6,8 +6,10 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.StoredValue;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Function;
 
 /** The commands that tell how a key is stored. The answers depend only on its contents. */
@@ -34,8 +36,8 @@ final class ObjectCommands {
 
     static Family family() {
         return new Family("keyspace", 0)
-                .read("object", -2, SECOND, function(ObjectCommands::object))
-                .read("memory", -2, SECOND, function(ObjectCommands::memory));
+                .read("object", -2, SECOND, function(ObjectCommands::object, SHORT_BYTES_MAX))
+                .read("memory", -2, SECOND, function(ObjectCommands::memory, Integer.MAX_VALUE));
     }
 
     private interface Planner {
@@ -44,18 +46,26 @@ final class ObjectCommands {
         Plan plan(Arguments arguments, Function<byte[], Operation> read);
     }
 
-    private static PlanFunction function(Planner planner) {
+    private static PlanFunction function(Planner planner, int lengthMax) {
         return new PlanFunction(
-                arguments -> planner.plan(arguments, Inspect::new),
+                arguments -> planner.plan(arguments, key -> new Inspect(key, lengthMax)),
                 arguments -> planner.plan(arguments, Operation.Get::new));
     }
 
-    /** Reads a string as {@code Get} does. For a collection, the number is its size, and negative if it is large. */
+    /**
+     * Reads a string of at most {@code lengthMax} bytes; a longer one has a negative number and no bytes. For a
+     * collection, the number is its size, and negative if it is large.
+     */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Inspect(byte[] key) implements Operation.OnKey {
+    private record Inspect(byte[] key, int lengthMax) implements Operation.OnKey {
 
         @Override
         public List<byte[]> changedKeys() {
+            return List.of();
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
             return List.of();
         }
 
@@ -66,11 +76,14 @@ final class ObjectCommands {
 
         @Override
         public Result apply(KeyView view) {
-            KeyType type = view.type(key);
-            Rows rows = type == null || type == KeyType.STRING ? null : view.rows(key);
-            return rows == null
-                    ? new Operation.Get(key).apply(view)
-                    : new Result(null, rows.isSmall() ? rows.sizeBytes() : -rows.sizeBytes(), new byte[0], rows.type());
+            StoredValue found = view.get(key, lengthMax);
+            if (found == null) {
+                return Result.of(0);
+            } else if (found.isString()) {
+                return new Result(null, found.hasBytes() ? 0 : -1, found.bytes());
+            }
+            Rows rows = Objects.requireNonNull(view.rows(key));
+            return new Result(null, rows.isSmall() ? rows.sizeBytes() : -rows.sizeBytes(), new byte[0], rows.type());
         }
     }
 
@@ -101,7 +114,7 @@ final class ObjectCommands {
         return switch (result.type()) {
             case STRING -> {
                 byte[] value = result.value();
-                yield value == null || value.length > SHORT_BYTES_MAX
+                yield !small || value == null || value.length > SHORT_BYTES_MAX
                         ? "raw"
                         : Numbers.parse(value) == null ? "embstr" : "int";
             }

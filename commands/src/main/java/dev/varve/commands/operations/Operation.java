@@ -485,13 +485,12 @@ public interface Operation {
 
         @Override
         public List<byte[]> keysWithValue() {
-            return List.of(from);
+            return replaces ? List.of(from) : List.of(); // Otherwise the copy may be refused.
         }
 
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = view.get(from);
-            if (present == null) {
+            if (view.find(from) == null) {
                 return moves ? Result.of(Failure.NO_SUCH_KEY) : Result.of(false);
             }
             if (!replaces && view.find(to) != null) {

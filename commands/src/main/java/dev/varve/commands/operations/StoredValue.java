@@ -27,6 +27,11 @@ public record StoredValue(KeyType type, byte[] bytes, long deadlineMicros) {
         return new StoredValue(type, NOT_READ, deadlineMicros);
     }
 
+    /** Returns false for a collection, and for a string whose bytes were not read. */
+    public boolean hasBytes() {
+        return bytes != NOT_READ;
+    }
+
     public boolean isString() {
         return type == KeyType.STRING;
     }

@@ -1,0 +1,44 @@
+package dev.varve.redis;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.StoredValue;
+import java.lang.reflect.Proxy;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ObjectCommandsTest {
+
+    private int readBytes;
+
+    @ParameterizedTest
+    @CsvSource({"0, embstr, 0", "44, embstr, 44", "45, raw, 0", "1000000, raw, 0"})
+    void theEncodingOfALongStringIsKnownWithoutItsValue(int length, String encoding, int read) {
+        byte[][] words = Stream.of("OBJECT", "ENCODING", "key")
+                .map(word -> word.getBytes(ISO_8859_1))
+                .toArray(byte[][]::new);
+        Call call = new Call(new Arguments(words), Database.of(0, 1), viewOf(length));
+        ReplyBytes reply = new ReplyBytes(false);
+
+        Objects.requireNonNull(RedisCommands.find(words[0])).function().run(call, reply);
+
+        assertThat(new String(reply.bytes(), ISO_8859_1)).endsWith("\r\n" + encoding + "\r\n");
+        assertThat(readBytes).isEqualTo(read);
+    }
+
+    private KeyView viewOf(int length) {
+        return (KeyView) Proxy.newProxyInstance(
+                KeyView.class.getClassLoader(), new Class<?>[] {KeyView.class}, (_, method, arguments) -> {
+                    assertThat(method.getName()).isEqualTo("get");
+                    if (length > (Integer) arguments[1]) {
+                        return StoredValue.withoutBytes(0);
+                    }
+                    readBytes += length;
+                    return new StoredValue(new byte[length], 0);
+                });
+    }
+}
