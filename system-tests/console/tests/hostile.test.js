@@ -105,6 +105,13 @@ test('hostile folders, members and prefixes of rights are shown as text', async 
     await has('a.folder', PIECES, (name) => `${name}/`);
   }
 
+  await page.goto(`${server.url}/console/#/storage?separator=/`);
+  await eventually(async () => {
+    const cells = await page.locator('main td').allTextContents();
+    assert.deepEqual(PIECES.filter(({ shown }) => !cells.some((cell) => cell.includes(`${shown}/`))), []);
+  });
+  assert.equal(await page.locator('main :is(img, script)').count(), 0);
+
   await page.goto(`${server.url}/console/#/users?name=__proto__`);
   await has('.chosen td.name', valid, (shown) => `read ${shown}`);
   await assertNoMarkup(page);

@@ -52,11 +52,11 @@ test('Overview names a flooded key and its senders, while the flood lasts', asyn
   await page.route(/admin\/history/, (route) => route.fulfill({ json: history({ requests }) }));
   await page.route(/admin\/top/, (route) => route.fulfill({ json: { missing: [], nodes: [{ node: 'node1', windows: [{
     ...load({ coveredMillis: 10_000 }, 10_000), keys: [load({ name: 'cold' }, 300), load(key, 9700)],
-    users: [load({ name: 'app' }, 9800)], clients: [load({ name: '10.0.0.7' }, 9900)],
+    users: [load({ name: 'app' }, 9800), load({ name: 'ops' }, 200)],
+    clients: [load({ name: '10.0.0.7' }, 9900)],
   }] }] } }));
   await page.getByRole('link', { name: 'Overview' }).click();
-  await page.getByText('The key hot/<i> gets 97 % of all requests. Busiest user: app. Busiest client: 10.0.0.7.')
-    .waitFor();
+  await page.getByText('The key hot/<i> gets 97 % of all requests. Possible senders: app, 10.0.0.7.').waitFor();
 
   key = { hidden: true };
   await page.reload();

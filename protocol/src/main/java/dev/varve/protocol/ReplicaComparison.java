@@ -69,6 +69,18 @@ public record ReplicaComparison(
         }
     }
 
+    /** Returns this comparison with empty bounds of the ranges, since these are keys. */
+    public ReplicaComparison withoutKeys() {
+        return new ReplicaComparison(
+                equal,
+                revision,
+                replicas,
+                differences.stream()
+                        .map(each -> new Difference(each.node, "", ""))
+                        .distinct()
+                        .toList());
+    }
+
     public String toJson() {
         return JsonWriter.line(json -> {
             json.flag("equal", equal);

@@ -151,7 +151,8 @@ final class ClientPorts {
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
         admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
-        Findings findings = new Findings(served, admin, backups, insight.checks(), options, environment);
+        Findings findings =
+                new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
         loops.repeat(findings::sample, Findings.SAMPLE_MILLIS);
         Services present = new Services(
                 new KeyValueService(served, pool),

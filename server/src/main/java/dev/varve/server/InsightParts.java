@@ -61,6 +61,11 @@ final class InsightParts {
         return new ReadPool(checks, WAITING_MAX);
     }
 
+    /** Returns how many requests a second have failed in the last seconds. */
+    double failures() {
+        return history.lastingRate(HistorySeries.ERRORS);
+    }
+
     /**
      * Starts to record the history, and to answer other nodes. Called once.
      *

@@ -39,6 +39,7 @@ final class SampleLoad implements Closeable {
             "GET /v1/key?key=key-#",
             "POST /batchput {\"key-#-a\":\"$\",\"key-#-b\":\"$\"}",
             "GET /range?start=key-#-&end=key-#-z",
+            "GET /v1/keys?prefix=key-&after=key-#&delimiter=-&sizes=true&readable_only=true&limit=8",
             "DELETE /delete?key=key-#-b");
 
     private static final List<String> STRING_COMMANDS =

@@ -23,6 +23,7 @@ final class FaultyMachine {
     volatile boolean syncsHang;
     volatile boolean syncsFail;
     volatile boolean createsFail;
+    volatile boolean checksFail;
     volatile Duration clockAhead = Duration.ZERO;
 
     Environment environment() {
@@ -39,11 +40,18 @@ final class FaultyMachine {
                 type.getClassLoader(), new Class<?>[] {type}, (self, method, arguments) -> switch (method.getName()) {
                     case "kind" -> fileSystem;
                     case "usableBytes" -> freeBytes;
-                    case "totalBytes" -> 1L << 40;
+                    case "totalBytes" -> totalBytes();
                     case "sync" -> sync();
                     case "create" -> create(target, method, arguments);
                     default -> call(target, method, arguments);
                 }));
+    }
+
+    private long totalBytes() {
+        if (checksFail && Thread.currentThread().getName().equals("varve-checks")) {
+            throw new IllegalStateException("the check fails");
+        }
+        return 1L << 40;
     }
 
     private boolean sync() throws IOException, InterruptedException {

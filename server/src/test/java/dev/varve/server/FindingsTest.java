@@ -169,6 +169,24 @@ class FindingsTest {
     }
 
     @Test
+    @Tag("proof")
+    void requestsThatKeepFailingAreFoundUntilTheyWork() {
+        try (VarveServer server = startServer()) {
+            InetSocketAddress http = server.httpAddress();
+            machine("a").syncsHang = true;
+            try {
+                until("the failures are found", () -> {
+                    send(http, "PUT /v1/key?key=k&timeout=50ms", "v");
+                    return problems(http).contains("requests-fail a");
+                });
+            } finally {
+                machine("a").syncsHang = false;
+            }
+            until("the failures are over", () -> !problems(http).contains("requests-fail a"));
+        }
+    }
+
+    @Test
     void aServerMeasuresTheFsyncsOfItsLog() {
         try (VarveServer server = startServer()) {
             machine("a").syncTime = Duration.ofMillis(25);
@@ -260,6 +278,10 @@ class FindingsTest {
             machine(faulty).clockAhead = Duration.ofMinutes(10);
             NODES.forEach(node -> awaitProblems(cluster.http(node), "clock " + faulty));
             machine(faulty).clockAhead = Duration.ZERO;
+
+            machine(faulty).checksFail = true;
+            awaitProblems(asked, "unchecked-node " + faulty);
+            machine(faulty).checksFail = false;
 
             machine(faulty).freeBytes = 200 << 20;
             awaitProblems(asked, "disk-low " + faulty);
@@ -361,6 +383,18 @@ class FindingsTest {
             } while (replicasAreEqual(asked));
             awaitProblems(asked, "replicas-differ a");
             awaitProblems(cluster.http("b"), "replicas-differ a");
+
+            send(asked, "PUT /v1/users/ops", "{\"rights\":[{\"monitor\":true}]}");
+            String ops = send(asked, "POST /v1/users/ops/secrets", "")
+                    .text()
+                    .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+            assertThat(lastComparison(asked).differences()).anyMatch(range -> !(range.start() + range.end()).isEmpty());
+            try (RawClient client = new RawClient(asked)) {
+                Answer shown =
+                        client.exchange(head("GET /v1/cluster/digests", "Authorization: Bearer " + ops + "\r\n"));
+                assertThat(ReplicaComparison.parse(shown.text()).differences())
+                        .containsExactly(new ReplicaComparison.Difference("c", "", ""));
+            }
 
             until("c knows that it is removed", () -> {
                 send(asked, "DELETE /v1/cluster/members?id=c", "");

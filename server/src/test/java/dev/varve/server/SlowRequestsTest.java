@@ -350,12 +350,15 @@ class SlowRequestsTest {
         String half = addUser("half", "{\"monitor\":true},{\"read\":\"own/\"}", root);
         call(redis, "AUTH " + root, "+OK");
         call(redis, "CONFIG SET slowlog-log-slower-than 0", "+OK");
+        call(redis, "CLIENT SETNAME other-name", "+OK");
         call(redis, "SET own/a 1", "+OK");
         call(redis, "SET other/a 1", "+OK");
+        call(redis, "CLIENT SETNAME own-name", "+OK");
         call(redis, "AUTH " + half, "+OK");
+        call(redis, "PING", "+PONG");
 
         assertThat(reply(redis, "SLOWLOG GET"))
-                .contains("SET own/a", "SET (hidden)")
+                .contains("SET own/a", "SET (hidden)", "own-name")
                 .doesNotContain("other", "vrv_");
         assertThat(reply(redis, "SLOWLOG RESET")).startsWith("-NOPERM");
 

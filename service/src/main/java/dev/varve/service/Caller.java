@@ -157,8 +157,8 @@ public final class Caller {
 
     private ServiceException refusal(Permission permission, KeyRange range) {
         byte[] start = range.start();
-        return refusal("may not " + label(permission) + " every key of the range from \""
-                + CommandRights.shown(start == null ? new byte[0] : start) + "\" on");
+        String from = start == null || start.length == 0 ? "the first key" : '"' + CommandRights.shown(start) + '"';
+        return refusal("may not " + label(permission) + " every key of the range that begins at " + from);
     }
 
     private ServiceException refusal(Permission permission, byte[] key) {

@@ -7,6 +7,7 @@ import dev.varve.protocol.HistorySeries;
 import dev.varve.protocol.NodeReports;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -21,6 +22,9 @@ record Health(List<Problem> problems, List<String> notes) {
     private static final double FLOOD_SHARE = 0.3;
 
     private static final double FLOOD_RATE = 100;
+
+    /** A sender of a flood has at least its rate. Both rates are estimates, so this part of it is enough. */
+    private static final double SENDER_PART = 0.7;
 
     /** Seconds of pacing per second, from which clients notice it. */
     private static final double PACING = 0.1;
@@ -38,11 +42,6 @@ record Health(List<Problem> problems, List<String> notes) {
             }
         }
         List<NodeState> nodes = NodeState.of(snapshot);
-        String failing = where(nodes, HistorySeries.ERRORS, 0);
-        if (!failing.isEmpty()) {
-            problems.add(new Problem(
-                    "Requests fail on " + failing + ".", "The log of the server and 'varve status' have details."));
-        }
         List<String> notes = new ArrayList<>();
         Busiest busiest = Busiest.of(snapshot.load(), NodeState.SECONDS, Busiest.Rank.REQUESTS);
         if (!busiest.keys().isEmpty() && floods(busiest, busiest.keys().getFirst())) {
@@ -87,17 +86,21 @@ record Health(List<Problem> problems, List<String> notes) {
                 && busiest.share(row, Busiest.Rank.REQUESTS) >= FLOOD_SHARE;
     }
 
-    /** The reports do not say who uses which key, so the sentence only names the busiest user and client. */
+    /** The reports do not say who uses which key, so the sentence names all who send enough requests. */
     private static String flood(Busiest busiest, String kind, Busiest.Row row) {
         String subject = row.name().isHidden()
                 ? "A " + kind + " that you may not read"
                 : "The " + kind + " " + Widths.cut(Figures.key(row.name()), KEY_COLUMNS);
         List<String> senders = new ArrayList<>();
-        busiest.users().stream().limit(1).forEach(user -> senders.add("user " + withShare(busiest, user)));
-        busiest.clients().stream().limit(1).forEach(client -> senders.add("client " + withShare(busiest, client)));
+        double least = SENDER_PART * Busiest.Rank.REQUESTS.of(row.rates());
+        Predicate<Busiest.Row> sendsEnough = sender -> Busiest.Rank.REQUESTS.of(sender.rates()) >= least;
+        busiest.users().stream().filter(sendsEnough).forEach(user -> senders.add("user " + withShare(busiest, user)));
+        busiest.clients().stream()
+                .filter(sendsEnough)
+                .forEach(client -> senders.add("client " + withShare(busiest, client)));
         return subject + " gets "
                 + Figures.percent(busiest.share(row, Busiest.Rank.REQUESTS)) + " of all requests."
-                + (senders.isEmpty() ? "" : " Busiest senders: " + String.join(", ", senders) + ".");
+                + (senders.isEmpty() ? "" : " Possible senders: " + String.join(", ", senders) + ".");
     }
 
     private static String withShare(Busiest busiest, Busiest.Row row) {

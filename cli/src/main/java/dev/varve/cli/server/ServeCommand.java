@@ -35,7 +35,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "server",
         description = {
-            "Serves a store over HTTP.",
+            "Serves a store to HTTP and Redis clients.",
             "SIGTERM or SIGINT (Ctrl-C) stops it: it completes the requests in progress, and exits with 0.",
             "Each option can also be set by an environment variable (--max-value-bytes:"
                     + " VARVE_MAX_VALUE_BYTES), or in the YAML file of --config (a line 'max-value-bytes: 16MiB')."

@@ -37,6 +37,9 @@ final class Scene {
     ShownKey hotKey = ShownKey.of("shop/counter");
     long hotWrites = 12_000;
 
+    /** The writes of another user, to many keys. */
+    long otherWrites;
+
     /** False to spread these writes over many keys of their prefix, so that no key stands out. */
     boolean hasBusyKeys = true;
 
@@ -106,7 +109,7 @@ final class Scene {
 
     private TopLoad load() {
         TopLoad.Load hot = new TopLoad.Load(0, hotWrites, 0, 20 * hotWrites);
-        TopLoad.Load total = hot.plus(new TopLoad.Load(3_000, 0, 30_000_000, 0));
+        TopLoad.Load total = hot.plus(new TopLoad.Load(3_000, otherWrites, 30_000_000, 0));
         List<TopLoad.Entry> keys = new ArrayList<>(List.of(new TopLoad.Entry(hotKey, hot)));
         keys.add(entry("images/logo.png", new TopLoad.Load(150, 0, 15_000_000, 0)));
         if (!hasBusyKeys) {
@@ -114,7 +117,10 @@ final class Scene {
         }
         IntStream.range(0, 60).forEach(i -> keys.add(entry("shop/carts/" + i, new TopLoad.Load(20, 0, 2_000, 0))));
         List<TopLoad.Entry> prefixes = List.of(entry("shop/", hot));
-        List<TopLoad.Entry> users = List.of(entry("shop", hot));
+        List<TopLoad.Entry> users = new ArrayList<>(List.of(entry("shop", hot)));
+        if (otherWrites > 0) {
+            users.add(entry("import", new TopLoad.Load(0, otherWrites, 0, 0)));
+        }
         List<TopLoad.Entry> clients = List.of(entry("10.0.0.7", hot));
         return new TopLoad(List.of(
                 new TopLoad.Window(10, 10_000, total, keys, prefixes, users, clients),

@@ -39,12 +39,12 @@ class TopViewTest {
     }
 
     @Test
-    void aQuietClusterIsHealthyAndErrorsAreAProblem() {
+    void aQuietClusterIsHealthyAndErrorsHaveAColumn() {
         scene.findings.removeFirst();
         scene.hotWrites = 300;
         assertThat(screen(VIEW)).contains("\nHealthy: 3 nodes, and n1 leads.\n\n");
         scene.errors = 0.5;
-        assertThat(screen(VIEW)).contains("Requests fail on n1, n2, n3.").doesNotContain("Healthy");
+        assertThat(screen(VIEW)).containsPattern("\nn1 .* 0.5\n");
     }
 
     @Test
@@ -93,6 +93,16 @@ class TopViewTest {
     }
 
     @Test
+    void aFloodNamesEveryUserWhoSendsEnoughRequestsForIt() {
+        scene.otherWrites = 15_000;
+        assertThat(String.join("\n", VIEW.report(scene.snapshot())))
+                .contains("gets 40% of all requests. Possible senders: user import (50%), user shop (40%),\n");
+        scene.otherWrites = 3_000;
+        assertThat(String.join("\n", VIEW.report(scene.snapshot())))
+                .contains("Possible senders: user shop (67%), client");
+    }
+
+    @Test
     void aFloodOfAHiddenKeyIsSaidInWords() {
         scene.nodes = 1;
         scene.hotKey = ShownKey.HIDDEN;
@@ -104,7 +114,7 @@ class TopViewTest {
         scene.hasBusyKeys = false;
         assertThat(List.of(screen(VIEW), String.join("\n", VIEW.report(scene.snapshot()))))
                 .allSatisfy(text -> assertThat(text)
-                        .contains("The prefix shop/ gets 80% of all requests. Busiest senders: user shop (80%)")
+                        .contains("The prefix shop/ gets 80% of all requests. Possible senders: user shop (80%)")
                         .contains("\nprefix ", "\nuser ", "\nclient ", "\nNo single key stands out.\n")
                         .doesNotContain("shop/carts/"));
     }

@@ -1,16 +1,7 @@
 // Requests to the server's public routes, and the secret that they carry.
 import { percentEncode } from './bytes.js';
 
-/** @typedef {Record<string, import('./bytes.js').Data | number | boolean | null | undefined>} Query */
-/**
- * @typedef {object} Call
- * @property {string} path without a leading slash, such as `v1/keys`
- * @property {string} [method]
- * @property {Query} [query] null, undefined and false are left out
- * @property {Record<string, string>} [headers]
- * @property {import('./bytes.js').Data | Blob} [body]
- * @property {AbortSignal} [signal]
- */
+/** @import { Call, Query } from './calls.js' */
 
 /** The address of the server, with the path of a proxy. */
 export const base = new URL('..', location.href).href;

@@ -2,11 +2,12 @@
 
 /** @typedef {string | Uint8Array} Data Bytes, or a string that stands for its UTF-8. */
 
+const utf8 = new TextEncoder();
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const INVISIBLE = /([\p{Cc}\p{Cs}\p{Cf}\p{Zl}\p{Zp}\u115f\u1160\u3164\uffa0])/u;
 
 /** @param {Data} data */
-export const toBytes = (data) => (typeof data === 'string' ? new TextEncoder().encode(data) : data);
+export const toBytes = (data) => (typeof data === 'string' ? utf8.encode(data) : data);
 
 /** Returns null if the bytes are not valid UTF-8. @param {Data} data */
 export function toText(data) {
@@ -35,11 +36,12 @@ export function member(json, name) {
   return typeof json[name] === 'string' ? toBytes(json[name]) : null;
 }
 
+/** Bytes as a string with one character each. @param {Data} data */
+export const raw = (data) => toBytes(data).reduce((text, b) => text + String.fromCharCode(b), '');
+
 /** @param {Data} data */
-export const percentEncode = (data) => Array.from(toBytes(data), (b) => {
-  const c = String.fromCharCode(b);
-  return /[\w.~/:-]/.test(c) ? c : `%${b.toString(16).padStart(2, '0').toUpperCase()}`;
-}).join('');
+export const percentEncode = (data) => raw(data)
+  .replace(/[^\w.~/:-]/g, (c) => `%${c.charCodeAt(0).toString(16).padStart(2, '0').toUpperCase()}`);
 
 /** @param {string} text */
 export const percentDecode = (text) => Uint8Array.from(text.split(/(%[\da-f]{2})/i)
@@ -66,8 +68,10 @@ function decode(bytes) {
  * @param {boolean} [lines] keeps line feeds and tabs
  */
 export function pieces(data, lines) {
+  const text = toText(data) ?? decode(toBytes(data));
+  if (!INVISIBLE.test(text)) return [text];
   const result = [''];
-  (toText(data) ?? decode(toBytes(data))).split(INVISIBLE).forEach((part, i) => {
+  text.split(INVISIBLE).forEach((part, i) => {
     if (i % 2 === 0 || (lines && /[\n\t]/.test(part))) {
       result[result.length - 1] += part;
       return;

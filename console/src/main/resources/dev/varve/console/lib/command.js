@@ -6,7 +6,7 @@ import { h } from './dom.js';
 /** @typedef {import('./bytes.js').Data} Data */
 /**
  * @typedef {object} Action
- * @property {import('./api.js').Call} call
+ * @property {import('./calls.js').Call} call
  * @property {Data[]} [varve] the words after `varve`, unquoted
  * @property {Data} [stdin] the input of `varve`
  */
@@ -29,7 +29,7 @@ export const keyWords = (key) =>
 /** @param {Data} data */
 const pipe = (data) => `printf '${octal(data, /[\w ./:,"{}]/)}' | `;
 
-/** A body that is a file is named, and not included. @param {import('./api.js').Call} call */
+/** A body that is a file is named, and not included. @param {import('./calls.js').Call} call */
 export function curl({ method, path, query, headers = {}, body }) {
   const piped = body !== undefined && !(body instanceof Blob) && printable(body) === null;
   return (piped ? pipe(body) : '') + [

@@ -6,13 +6,16 @@ import { pieces } from './bytes.js';
 
 const HANDLERS = /** @type {const} */ (['onclick', 'oninput', 'onchange', 'onkeydown', 'onsubmit']);
 
-/** @param {Child[]} children @returns {Node[]} */
-const nodes = (children) => children.flatMap((child) => {
-  if (Array.isArray(child)) return nodes(/** @type {Child[]} */ (child));
-  if (child instanceof Node) return [child];
-  if (child instanceof Uint8Array) return [shown(child)];
-  return child || child === 0 ? [new Text(pieces(String(child), true).join(''))] : [];
-});
+/** @param {unknown[]} children @param {Node[]} [all] */
+function nodes(children, all = []) {
+  for (const child of children) {
+    if (Array.isArray(child)) nodes(child, all);
+    else if (child instanceof Node) all.push(child);
+    else if (child instanceof Uint8Array) all.push(shown(child));
+    else if (child || child === 0) all.push(new Text(pieces(String(child), true).join('')));
+  }
+  return all;
+}
 
 /**
  * Makes an element. `on...`, `value` and `checked` set properties, `style` takes an object, and `key` identifies the

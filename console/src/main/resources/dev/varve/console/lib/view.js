@@ -4,16 +4,17 @@ import { percentDecode } from './bytes.js';
 import { h, render } from './dom.js';
 import { problem } from './ui.js';
 
-/** @typedef {import('./api.js').Query} Query */
-
 /** The address of a view, such as `#/keys?prefix=app/`. @param {string} page @param {Query} [query] */
 export const href = (page, query) => `#/${page}${queryText(query)}`;
 
-export function address() {
-  const [, page, query = ''] = /^#?\/?([^?]*)(?:\?(.*))?/.exec(location.hash) ?? [];
+function parse(hash = location.hash) {
+  const [, page, query = ''] = /^#?\/?([^?]*)(?:\?(.*))?/.exec(hash) ?? [];
   const pairs = query.split('&').filter(Boolean).map((pair) => pair.split(/=(.*)/));
-  return { page, query: Object.fromEntries(pairs.map(([name, value = '']) => [name, percentDecode(value)])) };
+  return { hash, page, query: Object.fromEntries(pairs.map(([name, value = '']) => [name, percentDecode(value)])) };
 }
+
+let parsed = parse();
+export const address = () => (parsed = parsed.hash === location.hash ? parsed : parse());
 
 export class View {
   /** The content of the page. */

@@ -10,7 +10,7 @@ import {
 
 export const right = 'monitor';
 
-/** @param {string} path @param {import('../lib/api.js').Query} query @param {string[]} words */
+/** @param {string} path @param {Query} query @param {string[]} words */
 const change = (path, query, words, method = 'POST') =>
   ({ call: { method, path: `v1/cluster/${path}`, query }, varve: ['cluster', ...words] });
 
@@ -20,7 +20,8 @@ const comparison = (c) => (c.nodes.length ? [
     : note('bad', c.differences.length ? 'The nodes differ.' : 'Not all nodes could be compared.'),
   table('Comparison', [['Node', (n) => n.id], ['Digest', (n) => n.trouble ?? h('code', null, n.digest)],
     ['Entries', (n) => known(n.entries, count), 'num']], c.nodes),
-  c.differences.map((d) => h('p', null, `${d.id} differs from key ${d.start} up to ${d.end} (hexadecimal).`)),
+  c.differences.map((d) => d.start + d.end
+    && h('p', null, `${d.id} differs from key ${d.start} up to ${d.end} (hexadecimal).`)),
 ] : empty('This node has made no comparison since its start.'));
 
 /** @param {import('../lib/view.js').View} view */

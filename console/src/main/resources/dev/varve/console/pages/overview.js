@@ -43,18 +43,20 @@ function health({ cluster, leader, members }, found) {
     : 'The server is healthy.'];
 }
 
-/** The requests per second of a flooded key, as in `varve top`. */
+/** The rate of a flooded key, as in `varve top`. */
 const FLOOD = 100;
 
 /** @param {Reports<Top>} top */
 function flood({ nodes }) {
   const windows = nodes.map((n) => n.windows[0]);
-  const [all, key, user, client] = /** @type {const} */ ([undefined, 'keys', 'users', 'clients']).map((list) =>
-    rates(windows, list).map((e) => ({ n: e.reads + e.writes, name: member(e, 'name') })).sort((a, b) => b.n - a.n)[0]);
+  const [[all], [key], ...rest] = /** @type {const} */ ([undefined, 'keys', 'users', 'clients']).map((list) =>
+    rates(windows, list).map((e) => ({ n: e.reads + e.writes, name: member(e, 'name') })).sort((a, b) => b.n - a.n));
+  const senders = rest.flat().filter((s) => s.n >= 0.7 * key?.n);
   return key?.n >= Math.max(FLOOD, 0.3 * all.n) && note('warn',
     key.name ? ['The key ', key.name] : 'A key that you may not read',
-    ` gets ${percent(Math.min(1, key.n / all.n))} of all requests. `, user && ['Busiest user: ', user.name, '. '],
-    client && ['Busiest client: ', client.name, '. '], h('a', { href: '#/load' }, 'Show the load'));
+    ` gets ${percent(Math.min(1, key.n / all.n))} of all requests. `,
+    senders[0] && [senders.map((s, i) => [i ? ', ' : 'Possible senders: ', s.name]), '. '],
+    h('a', { href: '#/load' }, 'Show the load'));
 }
 
 /** @param {import('../lib/view.js').View} view */

@@ -7,6 +7,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ClusterStatus.Member;
 import dev.varve.protocol.Finding;
+import dev.varve.protocol.NodeReports;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -46,6 +47,23 @@ public final class ClusterChecks {
         found.addAll(versions(status.members()));
         status.certificates().forEach(certificate -> found.addAll(certificate(certificate, now)));
         return found;
+    }
+
+    /** Finds the nodes that take part in the cluster and could have checked themselves, but gave no report. */
+    static List<Finding> unchecked(ClusterStatus status, List<NodeReports.Missing> missing) {
+        return missing.stream()
+                .filter(each -> !each.reason().equals(NodeReports.Missing.OLDER))
+                .map(NodeReports.Missing::node)
+                .filter(node -> status.members().stream()
+                        .anyMatch(member -> member.name().equals(node) && member.reachable()))
+                .map(node -> new Finding(
+                        "unchecked-node",
+                        WARNING,
+                        node,
+                        node + " runs, but did not check its machine and its store, so it may have unknown problems.",
+                        "Try again. If this stays, read the log of " + node + ", and check its processors and its"
+                                + " disk, as with 'iostat -x 1' and 'dmesg'."))
+                .toList();
     }
 
     private static List<Finding> member(Member member, String observer, long overdueIndex) {

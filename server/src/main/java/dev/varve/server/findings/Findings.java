@@ -28,8 +28,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.DoubleSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,14 +43,18 @@ public final class Findings {
     /** The time between calls of {@link #sample}. */
     public static final long SAMPLE_MILLIS = 1000;
 
-    /** Each key is left out if its node also has the finding of the value, which says more. */
-    private static final Map<String, String> SUPERSEDED =
-            Map.of("disk-low", "disk-full", "slow-fsync", "slow-disk", "failed-node", "log-failed");
+    /** Each key is left out if its node also has one of the findings of the value, which say more. */
+    private static final Map<String, Set<String>> SUPERSEDED = Map.of(
+            "disk-low", Set.of("disk-full"),
+            "slow-fsync", Set.of("slow-disk"),
+            "failed-node", Set.of("log-failed"),
+            "unchecked-node", Set.of("failed-node", "lagging-node", "not-a-member"));
 
     private final ServedStore served;
     private final ClusterAdmin admin;
     private final BackupService backups;
     private final ReadPool pool;
+    private final DoubleSupplier failures;
     private final ServerOptions options;
     private final InstantSource clock;
     private final Machine machine;
@@ -60,28 +66,36 @@ public final class Findings {
     @GuardedBy("this")
     private @Nullable CompletableFuture<FindingsReport> checking;
 
-    /** Starts to measure fsyncs, and to answer the other nodes. */
+    /**
+     * Starts to measure fsyncs, and to answer the other nodes.
+     *
+     * @param failures returns how many requests a second have failed in the last seconds
+     */
     public Findings(
             ServedStore served,
             ClusterAdmin admin,
             BackupService backups,
             ReadPool pool,
+            DoubleSupplier failures,
             ServerOptions options,
             Environment environment) {
         this.served = served;
         this.admin = admin;
         this.backups = backups;
         this.pool = pool;
+        this.failures = failures;
         this.options = options;
         this.clock = environment.wallClock();
         this.machine = new Machine(options, options.data(), Runtime.getRuntime().maxMemory(), environment);
         this.exposure = new Exposure(options);
         this.syncs = new RecentSyncs(environment.ticker());
         served.addListener(syncs);
-        admin.questions()
-                .answer(
-                        Questions.Topic.FINDINGS,
-                        question -> own().thenApply(report -> report.toJson().getBytes(UTF_8)));
+        admin.questions().answer(Questions.Topic.FINDINGS, question -> own().handle((report, _) -> answer(report)));
+    }
+
+    /** A failure needs an answer that is not empty, since an empty one stands for an older version. */
+    private static byte[] answer(@Nullable FindingsReport report) {
+        return (report == null ? "{}" : report.toJson()).getBytes(UTF_8);
     }
 
     /** Records how far the cluster has committed, by which lagging nodes are found. */
@@ -103,7 +117,7 @@ public final class Findings {
     /**
      * Runs the checks. Never blocks.
      *
-     * @param allNodes true to ask the other nodes, too, which takes up to a second
+     * @param allNodes true to ask the other nodes, too, which takes up to two seconds
      * @return the report; a failure is a {@link ServiceException}, and is not wrapped
      */
     public CompletableFuture<FindingsReport> find(boolean allNodes) {
@@ -125,17 +139,25 @@ public final class Findings {
 
     private CompletableFuture<FindingsReport> withOthers(FindingsReport own) {
         Instant asked = clock.instant();
-        return admin.questions()
-                .askEach(Questions.Topic.FINDINGS, new byte[0])
-                .toCompletableFuture()
+        return askOthers()
+                // A short pause of a node is no finding.
+                .thenCompose(first ->
+                        ClusterChecks.unchecked(admin.status(), first.missing()).isEmpty()
+                                ? CompletableFuture.completedFuture(first)
+                                : askOthers())
                 .thenCombine(
                         backups.progressOfAll(admin.questions(), true),
                         (others, progress) -> merge(own, others, progress, asked));
     }
 
+    private CompletableFuture<Questions.Answers> askOthers() {
+        return admin.questions().askEach(Questions.Topic.FINDINGS, new byte[0]).toCompletableFuture();
+    }
+
     private FindingsReport merge(FindingsReport own, Questions.Answers others, BackupProgress progress, Instant asked) {
         Instant now = clock.instant();
-        List<Finding> found = new ArrayList<>(ClusterChecks.check(admin.status(), commits.overdue(), now));
+        ClusterStatus status = admin.status();
+        List<Finding> found = new ArrayList<>(ClusterChecks.check(status, commits.overdue(), now));
         List<NodeFacts> nodes = new ArrayList<>(own.nodes());
         List<NodeReports.Missing> missing = new ArrayList<>(others.missing());
         List<Finding> ofNodes = new ArrayList<>(own.findings());
@@ -151,6 +173,7 @@ public final class Findings {
         found.addAll(0, NodeComparisons.disks(nodes)); // Before the lag that a slow disk causes.
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
+        found.addAll(ClusterChecks.unchecked(status, missing));
         found.addAll(BackupChecks.check(progress, now));
         return new FindingsReport(
                 found.stream()
@@ -162,9 +185,12 @@ public final class Findings {
     }
 
     private static boolean isSuperseded(Finding finding, List<Finding> all) {
-        String better = SUPERSEDED.get(finding.id());
+        if (finding.id().equals(StoreChecks.REQUESTS_FAIL)) { // An error on any node names the probable cause.
+            return all.stream().anyMatch(other -> other.severity() == Finding.Severity.ERROR);
+        }
+        Set<String> better = SUPERSEDED.getOrDefault(finding.id(), Set.of());
         return all.stream()
-                .anyMatch(other -> other.id().equals(better) && Objects.equals(other.node(), finding.node()));
+                .anyMatch(other -> better.contains(other.id()) && Objects.equals(other.node(), finding.node()));
     }
 
     private synchronized CompletableFuture<FindingsReport> own() {
@@ -194,6 +220,7 @@ public final class Findings {
         found.addAll(StoreChecks.damage(
                 node, options.cluster() != null, admin.damage().places()));
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
+        found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
         found.addAll(exposure.check(node, anonymousHasRights()));
         NodeFacts facts = machine.measure(node, store.stats().fileBytes(), syncs.nanos());
         found.addAll(MachineChecks.check(facts, exposure.onNetwork(), options.maxConnections()));

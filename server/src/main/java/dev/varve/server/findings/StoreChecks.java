@@ -9,13 +9,30 @@ import dev.varve.protocol.ReplicaComparison;
 import dev.varve.storage.Health;
 import java.util.List;
 
-/** Checks the store of one node: whether it takes writes, and whether its data are intact. */
+/** Checks the store of one node: whether it takes writes and answers requests, and whether its data are intact. */
 public final class StoreChecks {
 
     static final String SPACE_REMEDY = "Find the largest prefixes with 'varve du', and delete keys with 'varve del"
             + " --prefix'. Or enlarge the disk, or remove other files from it.";
 
+    static final String REQUESTS_FAIL = "requests-fail";
+
     private StoreChecks() {}
+
+    /** Checks the number of requests a second that the node fails by no fault of their clients. */
+    static List<Finding> requests(String node, double failures) {
+        if (failures <= 0) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                REQUESTS_FAIL,
+                WARNING,
+                node,
+                "Requests fail on " + node + ": about " + Words.count(Math.max(1, Math.round(failures)), "request")
+                        + " a second.",
+                "'varve top' shows the load, and 'varve slow' where requests wait. The log of " + node
+                        + " and the metric varve_requests_total name the errors."));
+    }
 
     static List<Finding> health(String node, Health health) {
         String refuses = node + " refuses writes: " + Words.stopped(health.detail());

@@ -2,6 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
@@ -103,9 +104,9 @@ final class ClusterEndpoints {
     }
 
     private static void digests(HttpConnection connection, Request request, byte[] body) {
-        connection.json(
-                request,
-                AnswerWriter.utf8(connection.server().admin().lastComparison().toJson()));
+        ReplicaComparison last = connection.server().admin().lastComparison();
+        ReplicaComparison shown = request.caller().has(Permission.ADMIN) ? last : last.withoutKeys();
+        connection.json(request, AnswerWriter.utf8(shown.toJson()));
     }
 
     private static void damage(HttpConnection connection, Request request, byte[] body) {

@@ -89,11 +89,21 @@ final class InsightEndpoints {
         }
         long asked = parameters.count(LIMIT);
         int limit = asked == Long.MAX_VALUE ? CHILDREN_DEFAULT : (int) Math.min(asked, CHILDREN_MAX);
-        return handler(
-                all,
-                LARGE_REPORT_BYTES,
-                (insight, request) ->
-                        insight.usage(request.caller(), all, prefix, separator, limit, request.deadlineNanos()));
+        return (connection, request, body) -> {
+            Insight insight = connection.server().insight();
+            ReportAnswer.send(
+                    connection,
+                    request,
+                    LARGE_REPORT_BYTES * (all ? insight.nodes() : 1),
+                    () -> insight.usage(
+                            request.caller(),
+                            all,
+                            prefix,
+                            separator,
+                            limit,
+                            request.deadlineNanos(),
+                            connection::clientLeft));
+        };
     }
 
     private static Endpoint.Handler findings(Parameters parameters) {

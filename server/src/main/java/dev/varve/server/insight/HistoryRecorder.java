@@ -1,8 +1,10 @@
 package dev.varve.server.insight;
 
 import dev.varve.protocol.History;
+import dev.varve.protocol.HistorySeries;
 import dev.varve.storage.io.OwnedThread;
 import java.time.InstantSource;
+import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,6 +22,7 @@ public final class HistoryRecorder {
     private static final int STEP_SECONDS = 2;
     private static final long STEP_MILLIS = 1000L * STEP_SECONDS;
     private static final int MINUTE_SECONDS = 60;
+    private static final int LASTING_STEPS = 3;
 
     private final HistoryRing tenMinutes = new HistoryRing(STEP_SECONDS, 10 * MINUTE_SECONDS / STEP_SECONDS);
     private final HistoryRing day = new HistoryRing(MINUTE_SECONDS, 24 * 60);
@@ -29,6 +32,7 @@ public final class HistoryRecorder {
     private @Nullable Vitals minuteBegin;
     private long minute;
 
+    private volatile long lastTime;
     private volatile @Nullable OwnedThread thread;
 
     /** Starts to record. Called once. */
@@ -64,6 +68,7 @@ public final class HistoryRecorder {
             tenMinutes.add(time, now.since(stepBegin));
         }
         stepBegin = now;
+        lastTime = time;
         if (minuteBegin == null || nowMinute != minute) {
             if (minuteBegin != null) {
                 day.add(nowMinute * MINUTE_SECONDS, now.since(minuteBegin));
@@ -76,6 +81,17 @@ public final class HistoryRecorder {
     /** Returns the intervals of the last day, or of the last ten minutes, that end after a time. */
     History report(boolean ofDay, long afterSeconds) {
         return (ofDay ? day : tenMinutes).after(afterSeconds);
+    }
+
+    /** Returns the lowest of the newest three values of a rate, so that a short burst does not count. */
+    public double lastingRate(HistorySeries series) {
+        double[] values = tenMinutes
+                .after(lastTime - LASTING_STEPS * STEP_SECONDS)
+                .of(series)
+                .values();
+        return values.length < LASTING_STEPS
+                ? 0
+                : Arrays.stream(values).filter(Double::isFinite).min().orElse(0);
     }
 
     /** Stops recording. The store is not used afterwards. */

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -35,10 +36,11 @@ public final class Insight {
     /** The most time that a count leaves for its answer. */
     private static final long ANSWER_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
 
-    /** Counts the space under a prefix, until a deadline. Must not block. */
+    /** Counts the space under a prefix, until a deadline or until it is abandoned. Must not block. */
     @FunctionalInterface
     public interface Counter {
-        CompletionStage<SpaceUsage> count(byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos);
+        CompletionStage<SpaceUsage> count(
+                byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned);
     }
 
     /**
@@ -51,6 +53,7 @@ public final class Insight {
 
     private final ServedStore served;
     private final LongSupplier ticker;
+    private final Counter counter;
     private final NodeSurvey<History> history;
     private final NodeSurvey<SlowRequests> slow;
     private final NodeSurvey<TopLoad> top;
@@ -64,6 +67,7 @@ public final class Insight {
     public Insight(ServedStore served, Questions questions, Sources sources, Executor work, LongSupplier ticker) {
         this.served = served;
         this.ticker = ticker;
+        this.counter = sources.usage();
         Supplier<String> node = () -> served.view().node();
         history = new NodeSurvey<>(
                 questions,
@@ -86,8 +90,7 @@ public final class Insight {
                 node,
                 work,
                 question -> now(sources.top().get()));
-        usage = new NodeSurvey<>(
-                questions, Topic.USAGE, SpaceUsage.FORM, node, work, question -> count(sources.usage(), question));
+        usage = new NodeSurvey<>(questions, Topic.USAGE, SpaceUsage.FORM, node, work, this::countForOtherNode);
     }
 
     private static <T> CompletionStage<T> now(T report) {
@@ -129,16 +132,23 @@ public final class Insight {
     /**
      * Returns the space under a prefix. The count stops in time for an answer before the deadline.
      *
+     * @param abandoned true once nobody waits for the answer. Called from another thread
      * @throws ServiceException if the caller may not read all keys under the prefix
      */
     public CompletionStage<byte[]> usage(
-            Caller caller, boolean allNodes, byte[] prefix, byte[] separator, int limit, long deadlineNanos) {
+            Caller caller,
+            boolean allNodes,
+            byte[] prefix,
+            byte[] separator,
+            int limit,
+            long deadlineNanos,
+            BooleanSupplier abandoned) {
         RangeQuery range = RangeQuery.prefix(prefix);
         caller.require(Permission.READ, range);
         long leftNanos = deadlineNanos - ticker.getAsLong();
         long nanos = leftNanos - Math.min(leftNanos / 3, ANSWER_NANOS_MAX);
         return usage.ask(
-                usageQuestion(prefix, separator, limit, nanos),
+                () -> counter.count(prefix, separator, limit, ticker.getAsLong() + nanos, abandoned),
                 allNodes ? usageQuestion(prefix, separator, limit, Math.min(nanos, OTHERS_COUNT_NANOS_MAX)) : null,
                 report -> {
                     caller.current().require(Permission.READ, range);
@@ -157,9 +167,13 @@ public final class Insight {
                 .array();
     }
 
-    private CompletionStage<SpaceUsage> count(Counter counter, ByteBuffer question) {
+    private CompletionStage<SpaceUsage> countForOtherNode(ByteBuffer question) {
         return counter.count(
-                bytes(question), bytes(question), question.getInt(), ticker.getAsLong() + question.getLong());
+                bytes(question),
+                bytes(question),
+                question.getInt(),
+                ticker.getAsLong() + question.getLong(),
+                () -> false);
     }
 
     private static byte[] bytes(ByteBuffer question) {

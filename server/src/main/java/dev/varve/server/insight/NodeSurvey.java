@@ -65,17 +65,16 @@ final class NodeSurvey<T> {
         questions.answer(topic, this::answer);
     }
 
-    private CompletionStage<T> own(byte[] question) {
+    private CompletionStage<T> own(Supplier<CompletionStage<T>> report) {
         try {
-            return CompletableFuture.supplyAsync(() -> reporter.apply(ByteBuffer.wrap(question)), work)
-                    .thenCompose(report -> report);
+            return CompletableFuture.supplyAsync(report, work).thenCompose(made -> made);
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
     }
 
     private CompletionStage<byte[]> answer(byte[] question) {
-        return own(question)
+        return own(() -> reporter.apply(ByteBuffer.wrap(question)))
                 .thenApply(report ->
                         form.toJson(NodeReports.of(node.get(), report)).getBytes(UTF_8))
                 .exceptionally(failure -> {
@@ -91,9 +90,15 @@ final class NodeSurvey<T> {
      * @param shown returns what the user may see of a report
      */
     CompletionStage<byte[]> ask(byte[] question, byte @Nullable [] toOthers, UnaryOperator<T> shown) {
+        return ask(() -> reporter.apply(ByteBuffer.wrap(question)), toOthers, shown);
+    }
+
+    /** The same, with another source of this node's report. */
+    CompletionStage<byte[]> ask(
+            Supplier<CompletionStage<T>> report, byte @Nullable [] toOthers, UnaryOperator<T> shown) {
         CompletionStage<Answers> others =
                 toOthers == null ? CompletableFuture.completedFuture(Answers.NONE) : questions.askEach(topic, toOthers);
-        return own(question)
+        return own(report)
                 .thenCombineAsync(
                         others,
                         (own, answers) -> form.toJson(join(form, new Node<>(node.get(), own), answers)

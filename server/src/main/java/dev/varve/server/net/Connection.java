@@ -72,7 +72,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     private boolean answeredMark;
     private boolean served;
     private boolean noMoreRequests;
-    private boolean inputEnded;
+    private volatile boolean inputEnded;
     private boolean encrypted;
 
     /**
@@ -299,6 +299,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Returns whether the client has closed its side of the connection. */
     public final boolean inputEnded() {
         return inputEnded;
+    }
+
+    /** Returns whether the client has closed the connection, or its side of it. May be called from any thread. */
+    public final boolean clientLeft() {
+        return inputEnded || !channel.isActive();
     }
 
     /** Accepts no request after the current one. */

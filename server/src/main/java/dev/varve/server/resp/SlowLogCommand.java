@@ -61,8 +61,16 @@ final class SlowLogCommand {
         connection.awaitAnswers(); // Otherwise many long replies could queue up behind a slow write.
         return Plan.reply(out -> {
             out.array(newest.size());
-            newest.forEach(logged -> write(out, logged.entry().shownIf(caller::mayReadUnder), logged.clientName()));
+            newest.forEach(
+                    logged -> write(out, logged.entry().shownIf(caller::mayReadUnder), clientName(logged, caller)));
         });
+    }
+
+    /** As in {@code CLIENT LIST}, only an administrator sees the names that other users gave their connections. */
+    private static String clientName(SlowLog.Logged logged, Caller caller) {
+        boolean own =
+                !caller.isAnonymous() && caller.name().equals(logged.entry().user());
+        return own || caller.has(Permission.ADMIN) ? logged.clientName() : "";
     }
 
     private static long count(Arguments arguments) {

@@ -8,6 +8,7 @@ import dev.varve.service.ServiceException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,21 +41,22 @@ public final class SpaceCounter {
     }
 
     /**
-     * Starts a count. The result completes on the pool, or fails with a {@link ServiceException}. Cancelling it
-     * stops the count.
+     * Starts a count. The result completes on the pool, or fails with a {@link ServiceException}.
      *
      * @param separator at least one byte
      * @param childrenMax the most children to list, up to {@link #CHILDREN_MAX}
      * @param deadlineNanos when to stop with an incomplete result, on the ticker of the store
+     * @param abandoned true stops the count as the deadline does
      */
-    public CompletableFuture<SpaceUsage> count(byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos) {
+    public CompletableFuture<SpaceUsage> count(
+            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
         SpaceTally tally =
                 new SpaceTally(new Folders(prefix, separator), Math.clamp(childrenMax, 1, CHILDREN_MAX), effort);
         if (!places.tryAcquire()) {
             return CompletableFuture.failedFuture(new ServiceException(
                     ServiceException.Kind.OVERLOADED, COUNTS_MAX + " requests for the usage of space are running"));
         }
-        Turns turns = new Turns(prefix, tally, deadlineNanos);
+        Turns turns = new Turns(prefix, tally, deadlineNanos, abandoned);
         if (!pool.begin(turns)) {
             turns.fail(new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk"));
         }
@@ -68,12 +70,14 @@ public final class SpaceCounter {
         private final byte[] prefix;
         private final SpaceTally tally;
         private final long deadlineNanos;
+        private final BooleanSupplier abandoned;
         private @Nullable SpaceCount count;
 
-        Turns(byte[] prefix, SpaceTally tally, long deadlineNanos) {
+        Turns(byte[] prefix, SpaceTally tally, long deadlineNanos, BooleanSupplier abandoned) {
             this.prefix = prefix;
             this.tally = tally;
             this.deadlineNanos = deadlineNanos;
+            this.abandoned = abandoned;
         }
 
         @Override
@@ -101,7 +105,7 @@ public final class SpaceCounter {
             long begin = served.nanos();
             while (count.step()) {
                 long now = served.nanos();
-                if (now - deadlineNanos >= 0 || result.isDone()) {
+                if (now - deadlineNanos >= 0 || abandoned.getAsBoolean()) {
                     return tally.result(false);
                 }
                 if (now - begin > TURN_NANOS) {

@@ -274,7 +274,7 @@ class SpaceCounterTest {
     }
 
     private CompletableFuture<SpaceUsage> begin(SpaceCounter counter, long nanos) {
-        return counter.count(new byte[0], bytes("/"), 10, served.nanos() + nanos);
+        return counter.count(new byte[0], bytes("/"), 10, served.nanos() + nanos, () -> false);
     }
 
     private SpaceUsage finish(CompletableFuture<SpaceUsage> usage) {
@@ -294,6 +294,15 @@ class SpaceCounterTest {
         SpaceUsage whole = finish(begin(counter, TimeUnit.HOURS.toNanos(1)));
         assertThat(whole.complete()).isTrue();
         assertThat(lines(whole)).containsExactly("a/ folder 2000 22000");
+    }
+
+    @Test
+    void aCountStopsWhenNobodyWaitsForIt() {
+        fill("a/", 2000, _ -> 1);
+        SpaceCounter counter = new SpaceCounter(served, new ReadPool(disk::add, 100));
+        long deadline = served.nanos() + TimeUnit.HOURS.toNanos(1);
+        SpaceUsage part = finish(counter.count(new byte[0], bytes("/"), 10, deadline, () -> true));
+        assertThat(part.keys()).isLessThan(2000);
     }
 
     @Test

@@ -1,8 +1,8 @@
 // The dialog that sets or removes the expiry of a key.
 import { put } from './edit.js';
 import { SHOWN_BYTES } from './formats.js';
-import { dialog, field, h, json, printable } from './frame.js';
-import { durationInput, raw } from './notation.js';
+import { dialog, field, h, json, printable, raw } from './frame.js';
+import { durationInput } from './notation.js';
 import { fileName, readString } from './read.js';
 
 /** A later part without items changes only the expiry of a collection. @param {Entry} entry @param {string} ttl */

@@ -1,6 +1,5 @@
 // Shows a value as text, indented JSON, hex or image.
-import { h, shown, toHex, toText } from './frame.js';
-import { raw } from './notation.js';
+import { h, raw, shown, toHex, toText } from './frame.js';
 
 export const SHOWN_BYTES = 65536;
 

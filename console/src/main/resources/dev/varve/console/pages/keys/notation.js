@@ -4,9 +4,6 @@ import { h, pieces, printable, toBytes, toHex, toText } from './frame.js';
 /** @param {Bytes} a @param {Bytes} b */
 export const same = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
 
-/** Bytes as a string with one character each, for searching. @param {Bytes} bytes */
-export const raw = (bytes) => Array.from(bytes, (b) => String.fromCharCode(b)).join('');
-
 /**
  * Writes invisible characters and invalid bytes as `\xNN`, and a backslash only if it would begin that form.
  * @param {Bytes} bytes @param {boolean} [lines]

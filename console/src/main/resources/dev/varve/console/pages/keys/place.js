@@ -1,6 +1,5 @@
 // The place in the tree that an address stands for, and its separator.
-import { NONE, member } from './frame.js';
-import { raw } from './notation.js';
+import { NONE, member, raw } from './frame.js';
 
 /** The keys of Redis's database N begin with `@redis-db/N/`. */
 export const DATABASE = /^@redis-db\/(\d+)\//;

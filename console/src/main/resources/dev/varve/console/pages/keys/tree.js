@@ -2,18 +2,21 @@
 import { TYPES } from './collection.js';
 import { put } from './edit.js';
 import {
-  NONE, badge, commands, count, empty, foldedCommands, h, link, may, member, needs, plural, prefixWords, prefixes,
-  render, size, some, table, toBytes,
+  NONE, badge, commands, count, empty, foldedCommands, h, link, may, member, needs, plural, prefixWords,
+  prefixes, raw, render, size, some, table, toBytes,
 } from './frame.js';
-import { raw, same } from './notation.js';
+import { same } from './notation.js';
 import { DATABASE, guess, nameOf, place } from './place.js';
 
 /** The parameters that a step to another folder removes. */
 export const STEP = { after: null, key: null, items: null, as: null };
 
+/** @param {any} entry */
+const idOf = (entry) => `${entry.prefix64} ${entry.prefix}`;
+
 /** @param {Bytes} prefix */
 function nothing(prefix) {
-  const readable = may('read', prefix) || prefixes('read').some((own) => raw(toBytes(own)).startsWith(raw(prefix)));
+  const readable = may('read', prefix) || prefixes('read').some((own) => raw(own).startsWith(raw(prefix)));
   if (prefix.length) return readable ? empty('No key begins with this prefix.') : needs('read', 'This prefix');
   const own = prefixes('write')[0];
   return h('div', 'stack first', h('h2', null, may('read') ? 'The store is empty' : 'Your prefixes have no keys'),
@@ -41,10 +44,13 @@ export function tree(view, root) {
     counts.set(id, own);
     view.get('v1/admin/usage', { prefix: some(prefix), separator, limit: 1000 }).then(({ nodes: [all] }) => {
       setTimeout(() => counts.delete(id), 10_000);
-      if (!all?.complete || !all.keys) return;
+      if (!all?.keys) return;
       own.total = `${all.estimated ? 'About ' : ''}${plural(all.keys, 'key')}, ${size(all.bytes)}`;
-      own.folders = new Map(all.children.map((/** @type {any} */ child) => [raw(nameOf(child)), child]));
-      if (usage === own) draw();
+      if (all.complete) own.folders = new Map(all.children.map((/** @type {any} */ c) => [idOf(c), c]));
+      else own.total = 'The count timed out.';
+      if (usage !== own || listed !== position()) return;
+      if (root.querySelector('.folder')) draw(); // Keys have their sizes already.
+      else root.querySelector('.total')?.replaceChildren(own.total);
     }, () => { // The next refresh asks again.
       counts.delete(id);
       own.id = '';
@@ -58,7 +64,7 @@ export function tree(view, root) {
     const isKey = 'bytes' in entry;
     const name = bytes.length > folder.length ? bytes.subarray(folder.length) : bytes;
     const database = !isKey && DATABASE.exec(raw(bytes));
-    const sized = isKey ? { ...entry, bytes: entry.bytes + bytes.length } : usage.folders?.get(raw(bytes));
+    const sized = isKey ? { ...entry, bytes: entry.bytes + bytes.length } : usage.folders?.get(idOf(entry));
     const about = sized?.estimated ? '≈' : '';
     const href = view.href(isKey ? { prefix, key: bytes, items: null, as: null } : { ...STEP, prefix: bytes });
     const current = isKey && same(bytes, view.bytes('key') ?? NONE);
@@ -96,7 +102,7 @@ export function tree(view, root) {
         ['Name', (r) => r[1], 'name'], ['Keys', (r) => r[2], 'num'], ['Size', (r) => r[3], 'num'],
       ], entries.map((/** @type {any} */ entry) => row(entry, here)), (r) => r[0]))
         : after ? empty('No further keys.') : nothing(prefix),
-      h('div', 'head', h('small', null, usage.total), h('div', 'row',
+      h('div', 'head', h('small', 'total', usage.total), h('div', 'row',
         after && link('First', view.href({ after: null })), next && link('Next', view.href({ prefix, after: next })))),
       entries.length > 0 && foldedCommands({
         call: { path: 'v1/keys', query },

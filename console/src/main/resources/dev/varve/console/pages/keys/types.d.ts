@@ -3,7 +3,7 @@
 type Bytes = Uint8Array;
 type Action = import('../../lib/command.js').Action;
 type Child = import('../../lib/dom.js').Child;
-type Query = import('../../lib/api.js').Query;
+type Query = import('../../lib/calls.js').Query;
 type View = import('../../lib/view.js').View;
 
 /** A key in a listing with `sizes=true`. Only a collection has `type` and `size`. */

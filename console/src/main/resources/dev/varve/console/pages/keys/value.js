@@ -5,9 +5,10 @@ import { edit } from './edit.js';
 import { setExpiry } from './expiry.js';
 import { SHOWN_BYTES, formatsOf, formatted, imageType } from './formats.js';
 import {
-  NONE, button, duration, empty, facts, foldedCommands, h, keyWords, may, needs, note, plural, showChosen, size, toast,
+  NONE, button, duration, empty, facts, foldedCommands, h, keyWords, may, needs, note, plural, raw, showChosen, size,
+  toast,
 } from './frame.js';
-import { raw, same } from './notation.js';
+import { same } from './notation.js';
 import { DATABASE, nameOf, place } from './place.js';
 import { download, fileOf, read } from './read.js';
 
