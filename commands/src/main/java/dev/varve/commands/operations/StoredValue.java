@@ -28,6 +28,7 @@ public record StoredValue(KeyType type, byte[] bytes, long deadlineMicros) {
     }
 
     /** Returns false for a collection, and for a string whose bytes were not read. */
+    @SuppressWarnings("ReferenceEquality") // An empty string has another array.
     public boolean hasBytes() {
         return bytes != NOT_READ;
     }
