@@ -21,6 +21,11 @@ class SlowDiskTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
+    /** A heartbeat times out after this time, so such a stall can cause an election. */
+    private static final long STALL_MILLIS = ClusterOptions.ELECTION_MILLIS_DEFAULT / 2;
+
+    private static final int ATTEMPTS = 5;
+
     private final SlowDisk disk = new SlowDisk();
 
     /** Looks twice a second, from one second to before another, and gives how often it should go. */
@@ -106,9 +111,22 @@ class SlowDiskTest {
         }
     }
 
+    /**
+     * The slow node must not depose its successor, although each of its syncs outlasts the election timeout. A longer
+     * timeout would hide that fault. So the test starts again if the process stalls and the leader changes.
+     */
     @Test
     @Tag("proof")
     void aLeaderWhoseDiskIsSlowIsFollowedByOneWithAFastDiskWhichStays() throws Exception {
+        for (int spoiled = 1; !handsOverOnce(); spoiled++) {
+            assertThat(spoiled)
+                    .as("attempts with a stall and a second change of leader")
+                    .isLessThan(ATTEMPTS);
+        }
+    }
+
+    /** Returns false if the successor lost leadership and a stall explains that. Any other loss fails the test. */
+    private static boolean handsOverOnce() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String slow = cluster.awaitLeader(null);
             ServedStore other = cluster.node(cluster.other(slow));
@@ -118,16 +136,26 @@ class SlowDiskTest {
                 String leader = other.view().leader();
                 return leader != null && !leader.equals(slow);
             });
-            String fast = cluster.awaitLeader(slow);
-            long after = System.nanoTime() + 5 * SECOND;
-            putUntil(other, () -> System.nanoTime() - after > 0);
-            assertThat(cluster.awaitLeader(null)).isEqualTo(fast);
+            try (StallWatch stalls = new StallWatch()) {
+                String fast = cluster.awaitLeader(slow);
+                long after = System.nanoTime() + 5 * SECOND;
+                putUntil(other, () -> System.nanoTime() - after > 0);
+                String leader = cluster.awaitLeader(null);
+                long stallMillis = stalls.longestMillis();
+                if (!leader.equals(fast) && stallMillis >= STALL_MILLIS) {
+                    return false;
+                }
+                assertThat(leader)
+                        .as("the leader; the longest stall took %d ms", stallMillis)
+                        .isEqualTo(fast);
+                return true;
+            }
         }
     }
 
     /**
      * A vote takes four syncs, longer than a candidate usually waits, and without the third node nobody is elected but
-     * by both.
+     * by both. Five or six elections are usual. Candidates that never wait longer need dozens, and win only by luck.
      */
     @Test
     @Tag("proof")
@@ -137,19 +165,19 @@ class SlowDiskTest {
             String fast = cluster.other(slow);
             cluster.stop(cluster.other(slow, fast));
             cluster.setSyncMillis(slow, 400);
-            long begin = System.nanoTime();
+            long term = cluster.node(fast).view().term();
             CountDownLatch asked = new CountDownLatch(1);
             cluster.node(slow)
                     .change(
                             MemberChange.TRANSFER,
                             fast,
                             Sender.ANONYMOUS,
-                            begin + 20 * SECOND,
+                            System.nanoTime() + 20 * SECOND,
                             trouble -> asked.countDown());
             asked.await();
             long before = cluster.node(fast).store().revision();
             putUntil(cluster.node(fast), () -> cluster.node(fast).store().revision() > before);
-            assertThat(System.nanoTime() - begin).isLessThan(30 * SECOND);
+            assertThat(cluster.node(fast).view().term() - term).as("elections").isLessThanOrEqualTo(15);
         }
     }
 }
