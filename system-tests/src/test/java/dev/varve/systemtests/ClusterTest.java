@@ -37,7 +37,7 @@ class ClusterTest {
     @Tag("proof")
     void everyNodeTakesEveryRequest(@TempDir Path directory) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
-            String leader = cluster.awaitLeader(null);
+            cluster.awaitLeader(null);
             for (String node : ClusterProcesses.NAMES) {
                 try (VarveClient client = cluster.node(node).client()) {
                     client.put(("from " + node).getBytes(UTF_8), node.getBytes(UTF_8));
@@ -55,6 +55,7 @@ class ClusterTest {
                             .as("deleted again through %s", node)
                             .isInstanceOf(NotFoundException.class);
                 }
+                String leader = cluster.awaitLeader(null); // A slow machine may cause another election.
                 assertThat(cluster.get(node, "/read?key=b2").headers().firstValue("Varve-Leader"))
                         .hasValue(leader + "=" + cluster.node(leader).url().substring("http://".length()));
                 assertThat(cluster.get(node, "/metrics").body())

@@ -331,7 +331,7 @@ class ClusterNodeTest {
 
     @Test
     void leadershipIsMovedThroughAnyNode() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String next = cluster.other(leader);
             assertThat(change(cluster, cluster.other(leader, next), MemberChange.TRANSFER, next))
@@ -481,7 +481,7 @@ class ClusterNodeTest {
 
     @Test
     void aNodeThatIsAddedJoinsAndOthersLearnWhereItIs() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             assertThat(write(cluster.node(leader), put("before"))).startsWith("revision");
             cluster.startStranger("n4");

@@ -50,7 +50,7 @@ class FullDisksTest {
 
     @Test
     void whileTwoDisksOfThreeAreFullPutsAreRefusedAtOnceAndDeletesGoOn() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             assertThat(put(cluster.node(leader), 0)).isTrue();
             List<String> full = InProcessCluster.NAMES.stream()

@@ -55,6 +55,8 @@ public final class InProcessCluster implements AutoCloseable {
             .withCacheBytes(1 << 20);
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
+    private static final int CALM_ELECTION_MILLIS = 3000;
+
     /** The cluster that a thread has started last. */
     private static final ThreadLocal<@Nullable InProcessCluster> LATEST = new ThreadLocal<>();
 
@@ -74,6 +76,7 @@ public final class InProcessCluster implements AutoCloseable {
 
     private final @Nullable AtomicBoolean damaged;
     private final long retentionBytes;
+    private final int electionMillis;
 
     /** How long each sync takes on the disk of a node, if not no time at all. */
     private final Map<String, Long> syncNanos = new ConcurrentHashMap<>();
@@ -108,17 +111,19 @@ public final class InProcessCluster implements AutoCloseable {
 
     private InProcessCluster(long retentionBytes, @Nullable AtomicBoolean damaged, Consumer<Environment> prepare)
             throws Exception {
-        this(retentionBytes, damaged, prepare, disk -> {});
+        this(retentionBytes, damaged, prepare, disk -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT);
     }
 
     private InProcessCluster(
             long retentionBytes,
             @Nullable AtomicBoolean damaged,
             Consumer<Environment> prepare,
-            Consumer<SimulatedFileSystem> disk)
+            Consumer<SimulatedFileSystem> disk,
+            int electionMillis)
             throws Exception {
         LATEST.set(this);
         this.retentionBytes = retentionBytes;
+        this.electionMillis = electionMillis;
         this.damaged = damaged;
         for (String name : NAMES) {
             place(name);
@@ -130,7 +135,17 @@ public final class InProcessCluster implements AutoCloseable {
 
     /** Starts a cluster whose disks have this size. */
     static InProcessCluster onDisksOf(long bytes) throws Exception {
-        return new InProcessCluster(RETENTION_BYTES, null, environment -> {}, disk -> disk.setCapacityBytes(bytes));
+        return new InProcessCluster(
+                RETENTION_BYTES,
+                null,
+                environment -> {},
+                disk -> disk.setCapacityBytes(bytes),
+                ClusterOptions.ELECTION_MILLIS_DEFAULT);
+    }
+
+    /** Starts a cluster whose leader outlasts short stalls of the machine, for tests that assert which node leads. */
+    static InProcessCluster calm() throws Exception {
+        return new InProcessCluster(RETENTION_BYTES, null, environment -> {}, disk -> {}, CALM_ELECTION_MILLIS);
     }
 
     /** Starts all nodes, which wait for each other, and waits until they are members and know who leads. */
@@ -255,7 +270,7 @@ public final class InProcessCluster implements AutoCloseable {
                         name.equals("n1"),
                         null,
                         NodeCredentials.NONE,
-                        ClusterOptions.ELECTION_MILLIS_DEFAULT,
+                        electionMillis,
                         retentionBytes,
                         ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
                         rebuilds,

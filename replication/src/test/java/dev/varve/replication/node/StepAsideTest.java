@@ -58,7 +58,7 @@ class StepAsideTest {
     /** JRaft tells this node late that it no longer leads, because a callback of a write takes long. */
     @Test
     void aLeaderThatHasJustLostLeadershipWaitsForItsSuccessor() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String next = cluster.other(leader);
             CountDownLatch applied = new CountDownLatch(1);
