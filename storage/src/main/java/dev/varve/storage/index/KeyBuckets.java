@@ -2,8 +2,10 @@ package dev.varve.storage.index;
 
 import dev.varve.storage.io.LazyMemory;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 
 /**
  * The hash table of the {@link KeyCache}, outside the heap. A bucket is one cache line: a sequence number and seven
@@ -30,9 +32,13 @@ final class KeyBuckets {
     private static final long ONE_CREDIT = 1L << PLACE_BITS;
     private static final long FULL_CREDIT = 3 * ONE_CREDIT;
     private static final int TAG_SHIFT = PLACE_BITS + 2;
-    private static final VarHandle LONG = ValueLayout.JAVA_LONG.varHandle();
+    private static final VarHandle LONG = MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
     private final MemorySegment memory;
+
+    /** The same memory. Access through a segment takes the JVM much longer to compile, and is slow until then. */
+    private final ByteBuffer buffer;
+
     private final long count;
 
     /** The highest sequence number that {@link #clear} has discarded. */
@@ -41,6 +47,7 @@ final class KeyBuckets {
     KeyBuckets(int count) {
         this.count = count;
         this.memory = LazyMemory.allocatePages((long) count * BUCKET_BYTES);
+        this.buffer = memory.asByteBuffer().order(ByteOrder.nativeOrder());
     }
 
     long bucket(long hash) {
@@ -53,26 +60,33 @@ final class KeyBuckets {
 
     /** Starts a read. The result is odd if the bucket is being changed. */
     long sequence(long bucket) {
-        return (long) LONG.getVolatile(memory, bucket);
+        return (long) LONG.getVolatile(buffer, (int) bucket);
     }
 
     /** True if the bucket and its records have not changed since {@link #sequence} returned an even number. */
     boolean holds(long bucket, long sequence) {
         VarHandle.acquireFence();
-        return (long) LONG.getOpaque(memory, bucket) == sequence && sequence != 0;
+        return get(bucket) == sequence && sequence != 0;
     }
 
     void beginChange(long bucket) {
-        LONG.setOpaque(memory, bucket, Math.max(get(bucket), discardedSequence) + 1);
+        put(bucket, Math.max(get(bucket), discardedSequence) + 1);
         VarHandle.releaseFence(); // A reader that sees any of the changes also sees the odd number.
     }
 
     void endChange(long bucket) {
-        LONG.setRelease(memory, bucket, get(bucket) + 1);
+        put(bucket, get(bucket) + 1);
     }
 
     long get(long slot) {
-        return (long) LONG.getAcquire(memory, slot);
+        long contents = buffer.getLong((int) slot); // HotSpot accesses an aligned long in one piece.
+        VarHandle.acquireFence();
+        return contents;
+    }
+
+    private void put(long offset, long contents) {
+        VarHandle.releaseFence();
+        buffer.putLong((int) offset, contents);
     }
 
     /** The first slot with the tag of a hash, or {@link #NONE}. A bucket never has a tag twice. */
@@ -107,11 +121,11 @@ final class KeyBuckets {
     }
 
     void set(long slot, long hash, long place) {
-        LONG.setRelease(memory, slot, tag(hash) | FULL_CREDIT | place);
+        put(slot, tag(hash) | FULL_CREDIT | place);
     }
 
     void free(long slot) {
-        LONG.setRelease(memory, slot, 0L);
+        put(slot, 0L);
     }
 
     /** Frees all slots, and returns the memory to the system. */
@@ -135,14 +149,14 @@ final class KeyBuckets {
     private void spend(long slot) {
         long contents = get(slot);
         if ((contents & FULL_CREDIT) != 0) {
-            LONG.setRelease(memory, slot, contents - ONE_CREDIT);
+            put(slot, contents - ONE_CREDIT);
         }
     }
 
     /** Restores the full credit of a slot, unless its contents have changed. */
     void renew(long slot, long contents) {
         if ((contents & FULL_CREDIT) != FULL_CREDIT) {
-            var _ = LONG.compareAndSet(memory, slot, contents, contents | FULL_CREDIT);
+            var _ = LONG.compareAndSet(buffer, (int) slot, contents, contents | FULL_CREDIT);
         }
     }
 }
