@@ -24,6 +24,7 @@ final class FaultyMachine {
     volatile boolean syncsFail;
     volatile boolean createsFail;
     volatile boolean checksFail;
+    volatile boolean checksHang;
     volatile Duration clockAhead = Duration.ZERO;
 
     Environment environment() {
@@ -47,8 +48,12 @@ final class FaultyMachine {
                 }));
     }
 
-    private long totalBytes() {
-        if (checksFail && Thread.currentThread().getName().equals("varve-checks")) {
+    private long totalBytes() throws InterruptedException {
+        boolean isCheck = Thread.currentThread().getName().equals("varve-checks");
+        while (checksHang && isCheck) {
+            Thread.sleep(10);
+        }
+        if (checksFail && isCheck) {
             throw new IllegalStateException("the check fails");
         }
         return 1L << 40;

@@ -173,6 +173,7 @@ class FindingsTest {
     void requestsThatKeepFailingAreFoundUntilTheyWork() {
         try (VarveServer server = startServer()) {
             InetSocketAddress http = server.httpAddress();
+            reportBackups(http, Instant.now(), 1); // This error explains no failure.
             machine("a").syncsHang = true;
             try {
                 until("the failures are found", () -> {
@@ -183,6 +184,28 @@ class FindingsTest {
                 machine("a").syncsHang = false;
             }
             until("the failures are over", () -> !problems(http).contains("requests-fail a"));
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void requestsDoNotPileUpWhileACheckHangs() {
+        try (VarveServer server = startServer()) {
+            machine("a").checksHang = true;
+            try {
+                until(
+                        "requests no longer wait",
+                        () -> send(server.httpAddress(), "GET /v1/admin/findings?timeout=1s", "")
+                                .text()
+                                .contains("Check the disk of its data"));
+            } finally {
+                machine("a").checksHang = false;
+            }
+            until(
+                    "the checks work",
+                    () -> send(server.httpAddress(), "GET /v1/admin/findings", "")
+                                    .status()
+                            == 200);
         }
     }
 

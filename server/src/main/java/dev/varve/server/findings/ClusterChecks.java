@@ -61,7 +61,7 @@ public final class ClusterChecks {
                         WARNING,
                         node,
                         node + " runs, but did not check its machine and its store, so it may have unknown problems.",
-                        "Try again. If this stays, read the log of " + node + ", and check its processors and its"
+                        "Try again. If this persists, read the log of " + node + ", and check its processors and its"
                                 + " disk, as with 'iostat -x 1' and 'dmesg'."))
                 .toList();
     }

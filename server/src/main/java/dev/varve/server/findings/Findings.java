@@ -31,8 +31,12 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.DoubleSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the checks for a running server. Each node checks its own machine and store. The node that is asked adds the
@@ -50,6 +54,14 @@ public final class Findings {
             "failed-node", Set.of("log-failed"),
             "unchecked-node", Set.of("failed-node", "lagging-node", "not-a-member"));
 
+    private static final Set<String> CAUSES_OF_FAILURES =
+            Set.of("disk-full", "store-blocked", "log-failed", "failed-node", "no-leader");
+
+    /** Requests wait no longer for a check, so they cannot pile up while it hangs. */
+    private static final long CHECK_SECONDS = 10;
+
+    private static final Logger logger = LoggerFactory.getLogger(Findings.class);
+
     private final ServedStore served;
     private final ClusterAdmin admin;
     private final BackupService backups;
@@ -64,7 +76,10 @@ public final class Findings {
 
     /** The last check of this node. Requests share it while it runs, so a disk that hangs blocks only one thread. */
     @GuardedBy("this")
-    private @Nullable CompletableFuture<FindingsReport> checking;
+    private @Nullable Check checking;
+
+    /** @param awaited like {@code running}, but fails after {@link #CHECK_SECONDS} */
+    private record Check(CompletableFuture<FindingsReport> running, CompletableFuture<FindingsReport> awaited) {}
 
     /**
      * Starts to measure fsyncs, and to answer the other nodes.
@@ -134,6 +149,12 @@ public final class Findings {
 
     private static ServiceException known(Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        if (cause instanceof TimeoutException) {
+            return new ServiceException(
+                    ServiceException.Kind.READ_FAILED,
+                    "the checks of this node have not ended within " + CHECK_SECONDS
+                            + " s. Check the disk of its data");
+        }
         return ServiceException.ofRead(Objects.requireNonNullElse(cause, failure));
     }
 
@@ -185,8 +206,8 @@ public final class Findings {
     }
 
     private static boolean isSuperseded(Finding finding, List<Finding> all) {
-        if (finding.id().equals(StoreChecks.REQUESTS_FAIL)) { // An error on any node names the probable cause.
-            return all.stream().anyMatch(other -> other.severity() == Finding.Severity.ERROR);
+        if (finding.id().equals(StoreChecks.REQUESTS_FAIL)) { // The cause can be on any node.
+            return all.stream().anyMatch(other -> CAUSES_OF_FAILURES.contains(other.id()));
         }
         Set<String> better = SUPERSEDED.getOrDefault(finding.id(), Set.of());
         return all.stream()
@@ -194,23 +215,28 @@ public final class Findings {
     }
 
     private synchronized CompletableFuture<FindingsReport> own() {
-        if (checking != null && !checking.isDone()) {
-            return checking;
+        if (checking != null && !checking.running.isDone()) {
+            return checking.awaited;
         }
+        boolean failedBefore = checking != null && checking.running.isCompletedExceptionally();
         CompletableFuture<FindingsReport> next = new CompletableFuture<>();
-        checking = next;
+        Check check = new Check(next, next.copy().orTimeout(CHECK_SECONDS, TimeUnit.SECONDS));
+        checking = check;
         // This does not queue behind the limit for reads: an overloaded server needs its findings most.
         boolean taken = pool.goOn(() -> {
             try {
                 next.complete(checkThisNode());
             } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+                if (!failedBefore) {
+                    logger.warn("The checks of this node fail: {}", e.toString());
+                }
                 next.completeExceptionally(e);
             }
         });
         if (!taken) {
             next.completeExceptionally(new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping"));
         }
-        return next;
+        return check.awaited;
     }
 
     private FindingsReport checkThisNode() {

@@ -83,7 +83,7 @@ public final class HistoryRecorder {
         return (ofDay ? day : tenMinutes).after(afterSeconds);
     }
 
-    /** Returns the lowest of the newest three values of a rate, so that a short burst does not count. */
+    /** Returns the lowest of the newest three values of a rate, so that a short burst does not count. A gap is 0. */
     public double lastingRate(HistorySeries series) {
         double[] values = tenMinutes
                 .after(lastTime - LASTING_STEPS * STEP_SECONDS)
@@ -91,7 +91,10 @@ public final class HistoryRecorder {
                 .values();
         return values.length < LASTING_STEPS
                 ? 0
-                : Arrays.stream(values).filter(Double::isFinite).min().orElse(0);
+                : Arrays.stream(values)
+                        .map(rate -> Double.isFinite(rate) ? rate : 0)
+                        .min()
+                        .orElse(0);
     }
 
     /** Stops recording. The store is not used afterwards. */

@@ -62,9 +62,17 @@ public final class Totals {
         counts[kind.ordinal()] += requests;
         for (ErrorCode code : CODES) {
             if (!isExpected(kind, code)) {
-                counts[code.status() >= 500 ? ERRORS : REFUSALS] += operation.count(code);
+                counts[isServersFault(code) ? ERRORS : REFUSALS] += operation.count(code);
             }
         }
+    }
+
+    /** Some statuses from 500 on answer a wrong request, which anybody can send to a healthy server. */
+    private static boolean isServersFault(ErrorCode code) {
+        return switch (code) {
+            case BODY_UNREADABLE, NOT_IMPLEMENTED, VERSION_NOT_SUPPORTED -> false;
+            default -> code.status() >= 500;
+        };
     }
 
     /** True for an error that is an ordinary answer to a correct request, such as a probe of a starting server. */

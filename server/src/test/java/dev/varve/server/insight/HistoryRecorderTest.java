@@ -96,6 +96,33 @@ class HistoryRecorderTest {
     }
 
     @Test
+    void wrongRequestsAreRefusalsWhateverTheirStatus() {
+        record(0, 0);
+        answer(2, OperationKind.PUT, ErrorCode.BODY_UNREADABLE, 1);
+        answer(4, OperationKind.OTHER, ErrorCode.NOT_IMPLEMENTED, 1);
+        answer(8, OperationKind.OTHER, ErrorCode.VERSION_NOT_SUPPORTED, 1);
+        record(2, 2);
+
+        assertThat(recent(HistorySeries.ERRORS)).containsExactly(0);
+        assertThat(recent(HistorySeries.REFUSALS)).containsExactly(7);
+    }
+
+    @Test
+    void aBurstAfterAPauseDoesNotLast() {
+        record(0, 0);
+        record(2, 2);
+        answer(60, OperationKind.PUT, ErrorCode.OVERLOADED, 1);
+        record(6, 8);
+        assertThat(recorder.lastingRate(HistorySeries.ERRORS)).isZero();
+
+        for (int time : List.of(10, 12)) {
+            answer(4, OperationKind.PUT, ErrorCode.OVERLOADED, 1);
+            record(2, time);
+        }
+        assertThat(recorder.lastingRate(HistorySeries.ERRORS)).isEqualTo(2);
+    }
+
+    @Test
     void aPauseLeavesAGapAndNoPeak() {
         for (int time = 0; time <= 600; time += 2) {
             record(2, time);
