@@ -49,15 +49,21 @@ test('Overview names a flooded key and its senders, while the flood lasts', asyn
   let requests = 1000;
   const load = (name, reads) => ({ ...name, reads, writes: 0, readBytes: 0, writtenBytes: 0 });
   let key = { name: 'hot/<i>' };
+  let total = 10_000;
   await page.route(/admin\/history/, (route) => route.fulfill({ json: history({ requests }) }));
   await page.route(/admin\/top/, (route) => route.fulfill({ json: { missing: [], nodes: [{ node: 'node1', windows: [{
-    ...load({ coveredMillis: 10_000 }, 10_000), keys: [load({ name: 'cold' }, 300), load(key, 9700)],
+    ...load({ coveredMillis: 10_000 }, total), keys: [load({ name: 'cold' }, 300), load(key, 9700)],
     users: [load({ name: 'app' }, 9800), load({ name: 'ops' }, 200)],
     clients: [load({ name: '10.0.0.7' }, 9900)],
   }] }] } }));
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.getByText('The key hot/<i> gets 97 % of all requests. Possible senders: app, 10.0.0.7.').waitFor();
 
+  total = 20_000;
+  await page.reload();
+  await page.getByText('Possible senders: app, 10.0.0.7, or several smaller ones.').waitFor();
+
+  total = 10_000;
   key = { hidden: true };
   await page.reload();
   const note = page.getByText('A key that you may not read gets 97 % of all requests.');

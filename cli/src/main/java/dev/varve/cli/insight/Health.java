@@ -98,9 +98,21 @@ record Health(List<Problem> problems, List<String> notes) {
         busiest.clients().stream()
                 .filter(sendsEnough)
                 .forEach(client -> senders.add("client " + withShare(busiest, client)));
+        if (othersSendEnough(busiest, busiest.users(), least) || othersSendEnough(busiest, busiest.clients(), least)) {
+            senders.add("or several smaller ones");
+        }
         return subject + " gets "
                 + Figures.percent(busiest.share(row, Busiest.Rank.REQUESTS)) + " of all requests."
                 + (senders.isEmpty() ? "" : " Possible senders: " + String.join(", ", senders) + ".");
+    }
+
+    /** True if some senders are named, although the others together could make the flood, too. */
+    private static boolean othersSendEnough(Busiest busiest, List<Busiest.Row> senders, double least) {
+        double named = senders.stream()
+                .mapToDouble(sender -> Busiest.Rank.REQUESTS.of(sender.rates()))
+                .filter(rate -> rate >= least)
+                .sum();
+        return named > 0 && Busiest.Rank.REQUESTS.of(busiest.total()) - named >= least;
     }
 
     private static String withShare(Busiest busiest, Busiest.Row row) {

@@ -96,10 +96,12 @@ class TopViewTest {
     void aFloodNamesEveryUserWhoSendsEnoughRequestsForIt() {
         scene.otherWrites = 15_000;
         assertThat(String.join("\n", VIEW.report(scene.snapshot())))
-                .contains("gets 40% of all requests. Possible senders: user import (50%), user shop (40%),\n");
+                .contains("gets 40% of all requests. Possible senders: user import (50%), user shop (40%),\n")
+                .contains("client 10.0.0.7 (40%), or several smaller ones.");
         scene.otherWrites = 3_000;
         assertThat(String.join("\n", VIEW.report(scene.snapshot())))
-                .contains("Possible senders: user shop (67%), client");
+                .contains("Possible senders: user shop (67%), client")
+                .doesNotContain("smaller");
     }
 
     @Test

@@ -22,7 +22,7 @@ export function quote(data) {
   return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** The words for a key: in hexadecimal unless it is plain text. The key is the last word. @param {Data} key */
+/** The words for a key: in hexadecimal unless it is plain text. The key comes last. @param {Data} key */
 export const keyWords = (key) =>
   (/^[^-@]/.test(printable(key) ?? '') ? [key] : ['--key-encoding=hex', toHex(key)]);
 
@@ -72,7 +72,7 @@ export function copyButton(text, label) {
   return h('button', { type: 'button', class: 'small', 'aria-label': label, onclick }, 'Copy');
 }
 
-/** Shows the commands of an action. A long command is cut on the page, and copied whole. @param {Action} action */
+/** Shows the commands of an action. A long one is cut, but copied whole. @param {Action} action */
 export function commands(action) {
   /** @param {string} name @param {string} text */
   const line = (name, text) => [

@@ -34,7 +34,7 @@ export class History {
     const answered = nodes.map((n) => n.node).sort().join();
     this.nodes = new Map([...this.nodes].filter(([name]) => [...nodes, ...missing].some((n) => n.node === name))
       .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
-    // Sums are complete only up to the time that all nodes have reached, unless one of them is far behind.
+    // Sums end at the time that all nodes have reached, unless one is far behind.
     const end = ends.length ? Math.max(Math.min(...ends), Math.max(...ends) - 2 * step) : Date.now() / 1000;
     // The first values of a new server should not be squeezed into a corner.
     const start = Math.min(...[...this.nodes.values()].flatMap((samples) => [...samples.keys()]));

@@ -3,7 +3,7 @@
 
 export const NUMBERS = /** @type {const} */ (['reads', 'writes', 'readBytes', 'writtenBytes']);
 
-/** Adds up the rates of the nodes. @param {Top['windows']} windows @param {BusyList} [list] */
+/** @param {Top['windows']} windows @param {BusyList} [list] */
 export function rates(windows, list) {
   /** @type {Map<string, Busy & {id: string}>} */
   const sums = new Map();

@@ -35,7 +35,7 @@ export const button = (label, onclick, style) => h('button', { type: 'button', c
 export const facts = (pairs) =>
   h('dl', 'facts', pairs.map((pair) => pair && h('div', null, h('dt', null, pair[0]), h('dd', null, pair[1]))));
 
-/** Sets the unit of a formatted number apart, so that the digits of a column align. @param {string} text */
+/** Sets the unit of a number apart, so that digits align. @param {string} text */
 export function amount(text) {
   const [number, unit] = text.split('\xa0');
   return [number, unit && h('span', /^\w/.test(unit) ? 'unit varies' : 'unit', `\xa0${unit}`)];

@@ -22,7 +22,7 @@ export class View {
   /** The place for buttons beside the title. */
   tools = h('div', 'row');
   errors = h('div', { class: 'stack', role: 'alert' });
-  /** If set, a change of the parameters calls this. Otherwise the page starts again. @type {(() => void) | null} */
+  /** Called when parameters change. If null, the page starts again. @type {(() => void) | null} */
   onchange = null;
   /** @type {Map<unknown, HTMLElement>} */
   #failures = new Map();

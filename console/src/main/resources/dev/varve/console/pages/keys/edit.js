@@ -1,4 +1,4 @@
-// The dialog that creates or edits a value. It never overwrites a version that the user has not seen.
+// Creates or edits a value. Never overwrites a version that the user has not seen.
 import { SHOWN_BYTES, formatted, textOf } from './formats.js';
 import { NONE, dialog, field, h, json, keyWords, note, printable, problem, render, size } from './frame.js';
 import { NOTATIONS, durationInput, holds, keyInput, notationFor, typed, untyped } from './notation.js';

@@ -5,7 +5,7 @@ import { dialog, field, h, json, printable, raw } from './frame.js';
 import { durationInput } from './notation.js';
 import { fileName, readString } from './read.js';
 
-/** A later part without items changes only the expiry of a collection. @param {Entry} entry @param {string} ttl */
+/** A later part without items changes only a collection's expiry. @param {Entry} entry @param {string} ttl */
 function ofCollection({ key, type }, ttl) {
   const name = printable(key) ? { key: printable(key) } : { key64: btoa(raw(key)) };
   const body = JSON.stringify({

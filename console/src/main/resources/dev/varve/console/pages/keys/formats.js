@@ -34,7 +34,7 @@ export function formatsOf(bytes, cut) {
   return isJson(text, cut) ? ['JSON', 'Text', 'Hex'] : ['Text', 'Hex'];
 }
 
-/** Changes only the space between tokens, so numbers keep all their digits. @param {string} text */
+/** Changes only whitespace, so numbers keep all digits. @param {string} text */
 function indent(text) {
   let depth = 0;
   const line = () => (depth > 12 ? '' : `\n${'  '.repeat(Math.max(0, depth))}`);

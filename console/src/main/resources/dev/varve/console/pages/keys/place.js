@@ -15,7 +15,7 @@ export function guess(page) {
   return colons && (!found.includes('/') || (member(page, 'next') && colons > found.length / 2)) ? ':' : '/';
 }
 
-/** The separator is the chosen one, or one in the prefix. @param {View} view @returns {Place} */
+/** Takes the chosen separator, or one in the prefix. @param {View} view @returns {Place} */
 export function place(view) {
   const given = view.bytes('prefix');
   const bytes = given ?? view.bytes('key') ?? NONE;

@@ -1,7 +1,7 @@
 // Reads values.
 import { broken, escaped, h, send } from './frame.js';
 
-/** Null if there is no such key. @param {Bytes} key @param {number} [limit] @returns {Promise<Version | null>} */
+/** Null for a missing key. @param {Bytes} key @param {number} [limit] @returns {Promise<Version | null>} */
 export async function read(key, limit) {
   const headers = limit ? { Range: `bytes=0-${limit - 1}` } : undefined;
   try {

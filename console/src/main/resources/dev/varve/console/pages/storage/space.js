@@ -1,4 +1,4 @@
-// The space under a prefix, as a tree map and a table. Counting costs the server time, so it is not repeated.
+// The space under a prefix, as a tree map and a table. A count is costly, so it is not repeated.
 import {
   button, card, commands, count, empty, escaped, h, href, may, member, needs, note, percent, plural, prefixes, render,
   size, table, toBytes, toHex,
