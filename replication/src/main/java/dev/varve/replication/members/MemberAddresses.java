@@ -109,19 +109,20 @@ public final class MemberAddresses {
         try {
             Map<String, String> now = register.addresses();
             if (!now.equals(known)) {
-                Map<String, String> before = known;
-                known = now;
                 now.forEach((node, address) -> {
-                    if (!address.equals(before.get(node))) {
+                    if (!address.equals(known.get(node))) {
                         book.learn(node, address, blocking);
                     }
                 });
                 blocking.execute(this::flush);
+                known = now; // Only now, so that a rejected flush is tried again.
             }
             if (replica.leadingTerm() != 0 && !writing.get()) {
                 update(now);
             }
-        } catch (IOException | StoreException | RejectedExecutionException e) {
+        } catch (RejectedExecutionException e) { // A server that stops ends its threads before it closes its node.
+            logger.debug("no thread is free to store the addresses of the members; retrying soon", e);
+        } catch (IOException | StoreException e) {
             if (!closed) {
                 logger.warn("cannot read the addresses of the members: {}", e.toString());
             }

@@ -80,11 +80,11 @@ public final class MemberRegister {
         try {
             StateMachine.Found found = replica.state().get(Frames.SYSTEM, key(node), Long.MAX_VALUE, true);
             if (found != null && found.isCold()) {
-                coldReads.execute(() -> warm(node));
+                warmLater(node);
                 return null;
             }
             return decode(found);
-        } catch (IOException | RejectedExecutionException e) {
+        } catch (IOException e) {
             logger.warn("cannot read whether node '{}' may join", node, e);
             return null;
         }
@@ -95,13 +95,21 @@ public final class MemberRegister {
         try {
             StateMachine.Found found = replica.state().get(Frames.SYSTEM, key(node), Long.MAX_VALUE, true);
             if (found != null && found.isCold()) {
-                coldReads.execute(() -> warm(node));
+                warmLater(node);
                 return false;
             }
-        } catch (IOException | RejectedExecutionException e) {
+        } catch (IOException e) {
             logger.warn("cannot read whether node '{}' may join", node, e);
         }
         return true;
+    }
+
+    private void warmLater(String node) {
+        try {
+            coldReads.execute(() -> warm(node));
+        } catch (RejectedExecutionException e) {
+            logger.debug("no thread is free to read whether node '{}' may join; the next call tries again", node, e);
+        }
     }
 
     private void warm(String node) {

@@ -78,6 +78,9 @@ public final class InProcessCluster implements AutoCloseable {
     private final long retentionBytes;
     private final int electionMillis;
 
+    /** Runs on the thread that hands a task to the pool of a node. It may throw to reject the task. */
+    volatile Runnable beforeTask = () -> {};
+
     /** How long each sync takes on the disk of a node, if not no time at all. */
     private final Map<String, Long> syncNanos = new ConcurrentHashMap<>();
 
@@ -280,6 +283,7 @@ public final class InProcessCluster implements AutoCloseable {
                 environment,
                 task -> {
                     if (!busy) {
+                        beforeTask.run();
                         threads.execute(task);
                     }
                 },

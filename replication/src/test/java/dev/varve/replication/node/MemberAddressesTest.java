@@ -5,10 +5,18 @@ import static dev.varve.replication.node.MembersTest.put;
 import static dev.varve.replication.node.MembersTest.seen;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.MemberAddresses;
 import dev.varve.replication.members.MemberChange;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** Nodes that were told of some of the others only. */
 @Tag("proof")
@@ -35,6 +43,37 @@ class MemberAddressesTest {
         InProcessCluster.until(
                 on + " has what was written through " + by,
                 () -> cluster.node(on).store().revision() >= revision);
+    }
+
+    private static boolean readsAddresses(StackWalker.StackFrame frame) {
+        return frame.getClassName().equals(MemberAddresses.class.getName())
+                && frame.getMethodName().equals("look");
+    }
+
+    @Test
+    void aFlushThatGetsNoThreadIsRepeatedWithoutAWarning() throws Exception {
+        Logger logger = (Logger) LoggerFactory.getLogger(MemberAddresses.class);
+        ListAppender<ILoggingEvent> log = new ListAppender<>();
+        log.start();
+        logger.addAppender(log);
+        AtomicInteger rejected = new AtomicInteger();
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String leader = cluster.awaitLeader(null);
+            cluster.beforeTask = () -> {
+                if (StackWalker.getInstance().walk(frames -> frames.anyMatch(MemberAddressesTest::readsAddresses))) {
+                    rejected.incrementAndGet();
+                    throw new RejectedExecutionException("the pool has ended");
+                }
+            };
+            assertThat(change(cluster.node(leader), MemberChange.ADD, "n4")).isEmpty();
+            cluster.startStranger("n4", leader);
+            InProcessCluster.until("the nodes try again and again", () -> rejected.get() > 30);
+        } finally {
+            logger.detachAppender(log);
+        }
+        assertThat(log.list)
+                .noneMatch(event -> event.getLevel().equals(Level.WARN)
+                        && event.getFormattedMessage().contains("the pool has ended"));
     }
 
     @Test
