@@ -367,6 +367,7 @@ final class SegmentAllocator implements AutoCloseable {
                     logger.warn("cannot allocate another log segment, retrying every second: {}", problem.getMessage());
                 }
                 wantedBytes = 0; // A large record must not block small ones for which there is space.
+                thread.await(0); // Forgets the calls for this attempt, which must not shorten the pause after it.
             }
             failure = problem;
             progress.signalAll();
