@@ -335,7 +335,7 @@ public final class StateMachine implements Closeable {
             int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
         try {
-            return visible.read(keyspace, key, maxRevision, resident, wantsValue);
+            return visible.read(null, keyspace, key, maxRevision, resident, wantsValue);
         } catch (IOException e) {
             readFailed(e);
             throw e;
@@ -361,7 +361,7 @@ public final class StateMachine implements Closeable {
                 throw new IllegalStateException("the reads of revision " + revision() + " have been closed");
             }
             try {
-                return visible.read(view, keyspace, key, resident, wantsValue);
+                return visible.read(view, keyspace, key, Long.MAX_VALUE, resident, wantsValue);
             } catch (IOException e) {
                 readFailed(e);
                 throw e;

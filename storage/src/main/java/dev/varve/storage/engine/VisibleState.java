@@ -120,41 +120,48 @@ final class VisibleState implements Closeable {
         versions.release(view.version);
     }
 
-    /** See {@link StateMachine#read}. */
+    /**
+     * See {@link StateMachine#read}.
+     *
+     * <p>The method is long on purpose: the JVM then compiles it once, and not again inside each of its callers.
+     *
+     * @param held the view to read; null for the current one
+     */
     @Nullable
-    IndexEntry read(int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
+    IndexEntry read(
+            @Nullable View held,
+            int keyspace,
+            byte[] key,
+            long maxRevision,
+            boolean resident,
+            Predicate<IndexEntry> wantsValue)
             throws IOException {
         byte[] indexKey = IndexKey.of(keyspace, key);
         long hash = BloomFilter.hash(indexKey, indexKey.length);
-        Version seen = versions.current();
-        IndexEntry entry = keys.get(indexKey, hash, Math.min(maxRevision, revision), seen.number(), wantsValue);
+        Version seen = held == null ? versions.current() : held.version;
+        long visible = held == null ? revision : held.revision;
+        IndexEntry entry = keys.get(indexKey, hash, Math.min(maxRevision, visible), seen.number(), wantsValue);
         if (entry != null && (entry.kind() != EntryKind.POINTER || !wantsValue.test(entry))) {
             requireKept(maxRevision);
             return entry.isTombstone() ? null : entry;
         }
-        View view = acquire();
+        View view = held == null ? acquire() : held;
         try {
             if (entry == null || !view.version.equals(seen)) {
-                entry = search(view, indexKey, hash, maxRevision, resident, wantsValue);
+                entry = find(view.version, indexKey, hash, Math.min(maxRevision, view.revision), resident);
+                // The cache takes only results of the visible revision.
+                if (maxRevision >= view.revision && (entry == null || !entry.isCold())) {
+                    boolean wanted = entry != null && !entry.isTombstone() && wantsValue.test(entry);
+                    keys.offer(indexKey, hash, entry, wanted, view.revision, view.version.number());
+                }
             }
             requireKept(maxRevision);
-            return withValue(key, entry, resident, wantsValue);
+            return entry == null || entry.isTombstone() ? null : withValue(key, entry, resident, wantsValue);
         } finally {
-            release(view);
+            if (held == null) {
+                release(view);
+            }
         }
-    }
-
-    /** See {@link StateMachine.Moment#read}. */
-    @Nullable
-    IndexEntry read(View view, int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue)
-            throws IOException {
-        byte[] indexKey = IndexKey.of(keyspace, key);
-        long hash = BloomFilter.hash(indexKey, indexKey.length);
-        IndexEntry entry = keys.get(indexKey, hash, view.revision, view.version.number(), wantsValue);
-        if (entry == null) {
-            entry = search(view, indexKey, hash, Long.MAX_VALUE, resident, wantsValue);
-        }
-        return withValue(key, entry, resident, wantsValue);
     }
 
     /** See {@link StateMachine#peek}. */
@@ -199,25 +206,9 @@ final class VisibleState implements Closeable {
         }
     }
 
-    /** Searches memtables and tables, and offers the result to the cache if it is that of the visible revision. */
-    private @Nullable IndexEntry search(
-            View view, byte[] indexKey, long hash, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
-            throws IOException {
-        IndexEntry entry = find(view.version, indexKey, hash, Math.min(maxRevision, view.revision), resident);
-        if (maxRevision >= view.revision && (entry == null || !entry.isCold())) {
-            boolean wanted = entry != null && !entry.isTombstone() && wantsValue.test(entry);
-            keys.offer(indexKey, hash, entry, wanted, view.revision, view.version.number());
-        }
-        return entry;
-    }
-
     /** Follows the pointer of an entry if its value is wanted. The caller holds a version that has the entry. */
-    private @Nullable IndexEntry withValue(
-            byte[] key, @Nullable IndexEntry entry, boolean resident, Predicate<IndexEntry> wantsValue)
+    private IndexEntry withValue(byte[] key, IndexEntry entry, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
-        if (entry == null || entry.isTombstone()) {
-            return null;
-        }
         if (entry.isCold() || entry.value() != null || !wantsValue.test(entry)) {
             return entry;
         }

@@ -12,9 +12,6 @@ public final class BlockCursor {
 
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
-    /** The shift of a varint's fifth byte, which may overflow an int. */
-    private static final int MAX_SHIFT = 28;
-
     private FileName file;
 
     /** The array that holds the block, from {@link #base} on. Offsets are relative to {@code base}. */
@@ -175,9 +172,9 @@ public final class BlockCursor {
     private int varint() throws CorruptionException {
         int end = base + entriesEnd;
         int value = 0;
-        for (int shift = 0; shift <= MAX_SHIFT && at < end; shift += 7) {
+        for (int weight = 1; weight != 0 && at < end; weight <<= 7) { // As in VarInt. The fifth byte may overflow.
             int b = bytes[at++];
-            value |= (b & 0x7f) << shift;
+            value |= (b & 0x7f) * weight;
             if (b >= 0 && value >= 0) {
                 return value;
             }

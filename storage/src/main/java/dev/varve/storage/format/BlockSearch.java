@@ -18,9 +18,6 @@ public final class BlockSearch {
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-    /** The shift of a varint's fifth byte, which may overflow an int. */
-    private static final int MAX_SHIFT = 28;
-
     private final byte[] none = new byte[0];
     private ByteBuffer block = ByteBuffer.allocate(0).order(ByteOrder.LITTLE_ENDIAN);
     private int base;
@@ -159,9 +156,9 @@ public final class BlockSearch {
             return b;
         }
         int value = b & 0x7f;
-        for (int shift = 7; shift <= MAX_SHIFT; shift += 7) {
+        for (int weight = 1 << 7; weight != 0; weight <<= 7) { // As in VarInt. The fifth byte may overflow.
             b = block.get(at++);
-            value |= (b & 0x7f) << shift;
+            value |= (b & 0x7f) * weight;
             if (b >= 0 && value >= 0) {
                 return value;
             }

@@ -31,9 +31,9 @@ public final class VarInt {
      */
     public static long get(ByteBuffer source) {
         long value = 0;
-        for (int shift = 0; shift < LAST_SHIFT; shift += 7) {
+        for (long weight = 1; weight > 0; weight <<= 7) { // The JVM would unroll a loop that counts, in each caller.
             byte b = source.get();
-            value |= (long) (b & 0x7f) << shift;
+            value |= (b & 0x7f) * weight;
             if (b >= 0) {
                 return value;
             }

@@ -222,6 +222,8 @@ public final class KeyCache {
     /**
      * Offers the result of a lookup that the cache has missed. The cache may ignore it.
      *
+     * <p>The method is long on purpose: the JVM then compiles it once, and not again inside each of its callers.
+     *
      * @param found null if the key is absent; never {@link IndexEntry#COLD}
      * @param withValue true if an inline value should be cached, too
      * @param revision the revision that was read, which was the visible one when the lookup started
@@ -241,7 +243,35 @@ public final class KeyCache {
                 found == null || absent ? new IndexEntry(EntryKind.TOMBSTONE, revision, 0, 0, 0, null) : found;
         ByteBuffer bytes = value == null ? null : ByteBuffer.wrap(value);
         synchronized (blocks) {
-            add(indexKey, hash, entry, bytes, revision, version);
+            if (!used) {
+                used = true;
+            }
+            int size = KeyRecord.sizeFor(indexKey.length, entry, bytes != null);
+            long bucket = buckets.bucket(hash);
+            long slot = buckets.find(bucket, hash);
+            long place = slot == KeyBuckets.NONE ? -1 : KeyBuckets.place(buckets.get(slot));
+            if (place < 0
+                    || KeyRecord.size(page(place), offset(place)) < size
+                    || !KeyRecord.hasKey(page(place), offset(place), indexKey, indexKey.length)) {
+                place = append(indexKey, size);
+            }
+            if (place < 0) {
+                return;
+            }
+            buckets.beginChange(bucket);
+            // A writer sets `written` and then reads the bucket. So one of the two threads sees the other's change.
+            VarHandle.fullFence();
+            if (written <= revision) {
+                KeyRecord.set(page(place), offset(place), entry, bytes, 0, revision, version);
+                if (slot == KeyBuckets.NONE) {
+                    slot = buckets.victim(bucket);
+                    if (buckets.get(slot) != 0) {
+                        press();
+                    }
+                }
+                buckets.set(slot, hash, place);
+            }
+            buckets.endChange(bucket);
         }
     }
 
@@ -267,39 +297,6 @@ public final class KeyCache {
         }
         sample += 0x9E3779B9; // The golden ratio: the sample follows no period of the reads.
         return sample >>> (Integer.SIZE - SAMPLE_BITS) == 0;
-    }
-
-    private void add(
-            byte[] indexKey, long hash, IndexEntry entry, @Nullable ByteBuffer value, long revision, long version) {
-        if (!used) {
-            used = true;
-        }
-        int size = KeyRecord.sizeFor(indexKey.length, entry, value != null);
-        long bucket = buckets.bucket(hash);
-        long slot = buckets.find(bucket, hash);
-        long place = slot == KeyBuckets.NONE ? -1 : KeyBuckets.place(buckets.get(slot));
-        if (place < 0
-                || KeyRecord.size(page(place), offset(place)) < size
-                || !KeyRecord.hasKey(page(place), offset(place), indexKey, indexKey.length)) {
-            place = append(indexKey, size);
-        }
-        if (place < 0) {
-            return;
-        }
-        buckets.beginChange(bucket);
-        // A writer sets `written` and then reads the bucket. So it sees this change, or this thread sees its revision.
-        VarHandle.fullFence();
-        if (written <= revision) {
-            KeyRecord.set(page(place), offset(place), entry, value, 0, revision, version);
-            if (slot == KeyBuckets.NONE) {
-                slot = buckets.victim(bucket);
-                if (buckets.get(slot) != 0) {
-                    press();
-                }
-            }
-            buckets.set(slot, hash, place);
-        }
-        buckets.endChange(bucket);
     }
 
     /** Creates a record, and returns its place; -1 if there is no memory. May evict a page. */

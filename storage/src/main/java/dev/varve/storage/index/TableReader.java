@@ -220,6 +220,8 @@ public final class TableReader implements Closeable {
     /**
      * The newest entry of a key whose revision is at most {@code maxRevision}.
      *
+     * <p>The method is long on purpose: the JVM then compiles it once, and not again inside each of its callers.
+     *
      * @param hash {@link BloomFilter#hash} of the index key
      * @param resident true to read only from memory
      * @return the entry; null if there is none; {@link IndexEntry#COLD} if {@code resident} is set and a block is not
@@ -241,7 +243,38 @@ public final class TableReader implements Closeable {
             if (!access.descend(table, indexKey, indexKey.length, resident)) {
                 return access.isCold() ? IndexEntry.COLD : null;
             }
-            return find(table, access, indexKey, maxRevision, resident);
+            long offset = access.dataOffset();
+            while (true) {
+                if (!access.open(table.blocks(), offset, access.dataLength(), resident)) {
+                    return IndexEntry.COLD;
+                }
+                try {
+                    IndexEntry entry = null;
+                    boolean found = access.seek(indexKey, indexKey.length);
+                    boolean exact = found && access.isExact();
+                    while (exact && EntryCodec.revision(access.payload()) > maxRevision) {
+                        found = !access.isAtEnd();
+                        exact = found && access.nextVersion();
+                    }
+                    if (exact) {
+                        entry = EntryCodec.get(access.payload(), table.segmentNumbers());
+                    }
+                    if (access.holds()) {
+                        if (entry != null && KeyCache.replacesBlock(indexKey, entry)) {
+                            cache.discount(name.id(), offset);
+                        }
+                        return entry != null || found ? entry : findBehind(table, indexKey, maxRevision, resident);
+                    }
+                } catch (IllegalArgumentException | IndexOutOfBoundsException | BufferUnderflowException e) {
+                    if (access.holds()) {
+                        throw table.blocks().damaged(offset, e.getMessage());
+                    }
+                } catch (UnsupportedVersionException e) {
+                    if (access.holds()) {
+                        throw e;
+                    }
+                }
+            }
         } finally {
             cache.access().giveBack(access);
         }
@@ -294,43 +327,6 @@ public final class TableReader implements Closeable {
                     : 1;
         } finally {
             cache.access().giveBack(access);
-        }
-    }
-
-    private @Nullable IndexEntry find(
-            OpenTable table, BlockAccess access, byte[] indexKey, long maxRevision, boolean resident)
-            throws IOException {
-        long offset = access.dataOffset();
-        while (true) {
-            if (!access.open(table.blocks(), offset, access.dataLength(), resident)) {
-                return IndexEntry.COLD;
-            }
-            try {
-                IndexEntry entry = null;
-                boolean found = access.seek(indexKey, indexKey.length);
-                boolean exact = found && access.isExact();
-                while (exact && EntryCodec.revision(access.payload()) > maxRevision) {
-                    found = !access.isAtEnd();
-                    exact = found && access.nextVersion();
-                }
-                if (exact) {
-                    entry = EntryCodec.get(access.payload(), table.segmentNumbers());
-                }
-                if (access.holds()) {
-                    if (entry != null && KeyCache.replacesBlock(indexKey, entry)) {
-                        cache.discount(name.id(), offset);
-                    }
-                    return entry != null || found ? entry : findBehind(table, indexKey, maxRevision, resident);
-                }
-            } catch (IllegalArgumentException | IndexOutOfBoundsException | BufferUnderflowException e) {
-                if (access.holds()) {
-                    throw table.blocks().damaged(offset, e.getMessage());
-                }
-            } catch (UnsupportedVersionException e) {
-                if (access.holds()) {
-                    throw e;
-                }
-            }
         }
     }
 
