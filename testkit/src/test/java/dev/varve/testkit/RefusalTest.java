@@ -181,18 +181,13 @@ class RefusalTest {
             Store store = checked.store();
             byte[] large = new byte[OPTIONS.segmentBytes() / 4 - 100];
             int refused = 0;
-            int refusedBefore = -1;
             while (store.health().state() == Health.State.OK) {
                 try {
                     store.put(key(refused), large);
                     refused++;
                 } catch (StoreException e) {
                     assertThat(e.kind()).isEqualTo(Kind.DISK_FULL);
-                    // A flush can give its space back between the refusal and the next look at the health.
-                    if (refused == refusedBefore) {
-                        assertThat(store.health().state()).as(e.getMessage()).isEqualTo(Health.State.DISK_FULL);
-                    }
-                    refusedBefore = refused;
+                    assertThat(store.health().state()).isEqualTo(Health.State.DISK_FULL);
                 }
             }
             for (int i = 0; i < refused; i++) {
