@@ -27,9 +27,10 @@ class StartupBenchTest {
         int exitCode = new CommandLine(new StartupBench(Console.system(), PROGRAM))
                 .execute("--rounds=1", "--seconds=2", "--warm-up=0", "--output=" + directory);
         assertThat(exitCode).isEqualTo(ExitCode.OK);
+        // A busy machine may answer no put within a given second. The load waits for all answers, so the sum has some.
         assertThat(Files.readString(directory.resolve("startup.md")))
-                .containsPattern("\\| second 1 \\| [1-9][0-9,]* \\|")
-                .containsPattern("\\| second 2 \\| [1-9][0-9,]* \\|")
+                .containsPattern("\\| second 1 \\| [0-9,]+ \\|")
+                .containsPattern("\\| second 2 \\| [0-9,]+ \\|")
                 .containsPattern("\\| first 3 s \\| [1-9][0-9,]* \\|")
                 .doesNotContain("second 3", "last 5 s", "NaN");
         assertThat(Files.readString(directory.resolve("startup.json")))

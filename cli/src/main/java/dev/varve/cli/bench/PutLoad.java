@@ -83,13 +83,12 @@ public final class PutLoad {
             if (whole.errorCount() > 0) {
                 throw new Failure("Requests failed: " + whole.errors());
             }
-            measured.end(whole);
-            return measured.intervals;
+            return measured.finish(whole);
         }
     }
 
     /** Divides a measurement that goes on. */
-    private static final class Seconds {
+    static final class Seconds {
         private final Ticker ticker;
         private final int count;
         private final long begunAt;
@@ -111,7 +110,15 @@ public final class PutLoad {
             }
         }
 
-        void end(Measurement measurement) {
+        /** Returns all intervals. The last one lasts until the last answer. */
+        List<Interval> finish(Measurement whole) {
+            while (intervals.size() < count) { // After a long pause of this process, several are missing.
+                end(whole);
+            }
+            return intervals;
+        }
+
+        private void end(Measurement measurement) {
             Histogram all =
                     measurement.latencies().getOrDefault(Operation.PUT, earlier).copy();
             Histogram latencies = all.copy();
