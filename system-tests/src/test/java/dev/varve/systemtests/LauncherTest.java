@@ -333,6 +333,14 @@ class LauncherTest {
         }
     }
 
+    @Test
+    void aRestoreCompilesTheSameMethodsApartAndPrintsNothingAboutIt() throws Exception {
+        assertThat(launch(Map.of(), "restore"))
+                .containsSubsequence(
+                        "-XX:CompileCommand=quiet",
+                        "-XX:CompileCommand=dontinline,dev.varve.storage.index.Memtable::add");
+    }
+
     /** The JVM says nothing if such a method has got another name. */
     @Test
     void theMethodsThatAServerCompilesApartExist() throws Exception {

@@ -328,8 +328,11 @@ final class LogWriter {
 
     private void recycle(ByteBuffer buffer) {
         synchronized (buffers) {
-            if (buffer.capacity() <= LARGEST_KEPT_BUFFER_BYTES && buffers.size() < BUFFERS_KEPT) {
+            if (buffer.capacity() <= LARGEST_KEPT_BUFFER_BYTES) {
                 buffers.addFirst(buffer);
+            }
+            if (buffers.size() > BUFFERS_KEPT) { // Otherwise small buffers could keep out the one that groups need.
+                buffers.removeLast();
             }
         }
     }
