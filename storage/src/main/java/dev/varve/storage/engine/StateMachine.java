@@ -106,11 +106,7 @@ public final class StateMachine implements Closeable {
                 options, versions, keys, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
-        MergePacer mergePacer = new MergePacer(
-                environment.ticker(),
-                pacer::waitsForMerges,
-                () -> keys.lookups() - visible.peekedBlocks(),
-                visible::revision);
+        MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
         applier.beginReplay();
         this.log = directory.openLog(
                 segments,

@@ -13,7 +13,6 @@ import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
 import java.util.Set;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -97,7 +96,6 @@ final class CompactionRunner {
         private static final int KEYS = 1024;
 
         private final BooleanSupplier cancelled;
-        private final MergePacer.Pauses pauses = pacer.new Pauses();
         private final long bytes;
         private int keys;
 
@@ -113,13 +111,8 @@ final class CompactionRunner {
         @Override
         public boolean getAsBoolean() {
             if (++keys % KEYS == 0) {
-                double urgency =
-                        Math.max(picker.urgency(versions.current().tables().infos()), collector.debt());
-                long forReaders = pauses.afterStep(collector.isScarce() ? 1 : urgency);
-                long nanos = Math.max(forReaders, pacer.delayNanos(bytes, urgency));
-                if (nanos > 0) {
-                    LockSupport.parkNanos(pacer, nanos);
-                }
+                double urgency = picker.urgency(versions.current().tables().infos());
+                pacer.pace(bytes, Math.max(urgency, collector.debt()));
             }
             return cancelled.getAsBoolean();
         }

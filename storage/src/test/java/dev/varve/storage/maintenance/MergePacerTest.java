@@ -13,27 +13,7 @@ class MergePacerTest {
 
     private long now = 5 * SECOND;
     private boolean writersWait;
-    private long lookups;
-    private long revision;
-    private final MergePacer pacer = new MergePacer(() -> now, () -> writersWait, () -> lookups, () -> revision);
-
-    /** The part of a second in which a merge works, in steps of 1 ms, while clients read and write at given rates. */
-    private double shareOfWork(long lookupsASecond, long writesASecond, double urgency) {
-        long step = SECOND / 1_000;
-        MergePacer.Pauses pauses = pacer.new Pauses();
-        long begin = now;
-        long lookupsBefore = lookups;
-        long revisionBefore = revision;
-        long worked = 0;
-        while (now - begin < SECOND) {
-            now += step;
-            worked += step;
-            lookups = lookupsBefore + lookupsASecond * (now - begin) / SECOND;
-            revision = revisionBefore + writesASecond * (now - begin) / SECOND;
-            now += pauses.afterStep(urgency);
-        }
-        return (double) worked / (now - begin);
-    }
+    private final MergePacer pacer = new MergePacer(() -> now, () -> writersWait);
 
     /** Bytes that a merge reads in a second that takes no time itself, while the log is forced all the time. */
     private double bytesInASecond(long forceNanos, double urgency) {
@@ -76,29 +56,6 @@ class MergePacerTest {
             before = bytes;
         }
         assertThat(pacer.delayNanos(1 << 30, 1)).as("what must not wait").isZero();
-    }
-
-    @Test
-    void whileClientsOnlyReadAMergeWorksAFifthOfTheTime() {
-        assertThat(shareOfWork(10_000, 0, 0)).isBetween(0.19, 0.21);
-        assertThat(shareOfWork(10_000, 0, 0.5)).as("half urgent").isBetween(0.32, 0.35);
-    }
-
-    @Test
-    void aMergeDoesNotPauseForFewReadsOrIfWritesNeedIt() {
-        assertThat(shareOfWork(1_000, 0, 0)).as("few reads").isOne();
-        assertThat(shareOfWork(10_000, 1_000, 0)).as("writes").isOne();
-        assertThat(shareOfWork(10_000, 0, 1)).as("urgent").isOne();
-        writersWait = true;
-        assertThat(shareOfWork(10_000, 0, 0)).as("writers wait").isOne();
-    }
-
-    @Test
-    void aLongStepIsFollowedByAShortPause() {
-        MergePacer.Pauses pauses = pacer.new Pauses();
-        now += 10 * SECOND;
-        lookups += 1_000_000;
-        assertThat(pauses.afterStep(0)).isEqualTo(SECOND / 50);
     }
 
     @Test
