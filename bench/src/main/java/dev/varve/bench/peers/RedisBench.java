@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
         footer = {
             "",
             "Values have 256 bytes, and there are 64 clients unless a row names another number. The servers take turns,"
-                    + " and another one is first in each round. A turn begins when the server before it is idle."
+                    + " and each round has another order. A turn begins when the server before it is idle."
                     + " Ratios are taken within a round, and the median of the rounds is reported."
                     + " The processor time is that of the server for each request.",
             "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"

@@ -4,8 +4,8 @@ import dev.varve.bench.harness.BarChart;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
+import dev.varve.bench.harness.Turns;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -67,8 +67,7 @@ final class RedisRounds implements AutoCloseable {
     void measure() throws IOException {
         for (int number = 0; number < run.rounds(); number++) {
             Results.Round round = new Results.Round(Machine.busyShare());
-            List<Map.Entry<String, Entrant>> order = new ArrayList<>(entrants.entrySet());
-            Collections.rotate(order, number);
+            List<Map.Entry<String, Entrant>> order = Turns.order(List.copyOf(entrants.entrySet()), number);
             for (RedisWorkload workload : workloads) {
                 run.steps().say(part + ": round " + (number + 1) + " of " + run.rounds() + ", " + workload.title());
                 for (Map.Entry<String, Entrant> each : order) {
