@@ -8,6 +8,7 @@ import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
+import dev.varve.bench.harness.Turns;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
@@ -17,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -238,8 +238,7 @@ public final class EngineBench implements Callable<Integer> {
                     Stage stage = stages.get(at);
                     // Another engine is first in each round and stage, so that no engine always runs after the same
                     // one.
-                    List<Contender> order = new ArrayList<>(contenders);
-                    Collections.rotate(order, number + at);
+                    List<Contender> order = Turns.order(contenders, number + at);
                     for (Contender contender : order) {
                         String step = "round " + (number + 1) + ", " + stage + ", " + contender.title();
                         progress.message(step);

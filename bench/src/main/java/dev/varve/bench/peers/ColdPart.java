@@ -8,10 +8,10 @@ import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.Target;
+import dev.varve.bench.harness.Turns;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -67,8 +67,7 @@ final class ColdPart {
                 .filter(server -> server != RedisServer.VALKEY)
                 .toList();
         for (int number = 0; number < run.rounds(); number++) {
-            List<RedisServer> order = new ArrayList<>(servers);
-            Collections.rotate(order, number);
+            List<RedisServer> order = Turns.order(servers, number);
             measure(order);
         }
         List<String> titles = servers.stream().map(server -> server.title).toList();

@@ -7,12 +7,11 @@ import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Steps;
+import dev.varve.bench.harness.Turns;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -160,8 +159,7 @@ public final class PeerBench implements Callable<Integer> {
             try (Servers servers = new Servers(
                     processes, output.program(), nodes, some.getFirst().valueBytes())) {
                 // Another server is first in each round, so that no server always runs after the same one.
-                List<Contender> contenders = new ArrayList<>(servers.contenders());
-                Collections.rotate(contenders, number);
+                List<Contender> contenders = Turns.order(servers.contenders(), number);
                 warmUp(contenders, some);
                 measureAll(processes, contenders, some, round);
             }
