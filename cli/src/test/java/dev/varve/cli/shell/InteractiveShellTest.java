@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jline.terminal.Size;
 import org.jline.terminal.Terminal;
@@ -48,11 +49,18 @@ class InteractiveShellTest {
     private final PipedOutputStream keyboard = new PipedOutputStream();
     private final ByteArrayOutputStream screen = new ByteArrayOutputStream();
     private final Map<String, String> environment = new HashMap<>();
+    private final Semaphore commandReads = new Semaphore(0);
     private Future<Integer> shell = new CompletableFuture<>();
 
     @BeforeEach
     void start() throws IOException {
-        terminal = new ExternalTerminal("test", "xterm", new PipedInputStream(keyboard), screen, UTF_8);
+        terminal = new ExternalTerminal("test", "xterm", new PipedInputStream(keyboard), screen, UTF_8) {
+            @Override
+            public InputStream input() {
+                commandReads.release(); // The line editor takes reader() instead.
+                return super.input();
+            }
+        };
         terminal.setSize(Size.of(80, 24));
         environment.putAll(Map.of(
                 "HOME", home.toString(), "VARVE_URL", server.url(), "PAGER", "sed s/^/paged/ >" + home + "/page"));
@@ -98,6 +106,13 @@ class InteractiveShellTest {
         }
     }
 
+    /** Waits until a command has asked for so many more bytes. The screen shows a line before its command runs. */
+    private void waitForReads(int bytes) throws InterruptedException {
+        assertThat(commandReads.tryAcquire(bytes, PATIENCE.toSeconds(), TimeUnit.SECONDS))
+                .as("reads of the terminal after %s", shown())
+                .isTrue();
+    }
+
     private void end() throws Exception {
         type(CTRL_D);
         assertThat(shell.get(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isZero();
@@ -110,11 +125,14 @@ class InteractiveShellTest {
         type("watch\r");
         waitFor("{\"put\":{\"key\":\"a\"");
         type(CTRL_C);
-        waitFor("\n127.0.0.1");
-        type("put typed\r");
-        waitFor("> put typed\n"); // It reads the value from the terminal.
-        type("some text" + CTRL_C);
         waitFor("^C\n127.0.0.1");
+        assertThat(commandReads.availablePermits()).isZero();
+        type("put typed\r");
+        waitForReads(1);
+        type("some text");
+        waitForReads("some text".length());
+        type(CTRL_C);
+        waitFor("some text^C\n127.0.0.1");
         type("get a\r");
         waitFor("first\n127.0.0.1");
         end();
