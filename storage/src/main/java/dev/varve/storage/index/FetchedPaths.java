@@ -22,6 +22,9 @@ final class FetchedPaths {
     /** The searches that go on: the present node, and the place in {@link #before}. */
     private final long[] searches = new long[EXPECTED_MAX];
 
+    /** The link that each of these searches looks at next. */
+    private final long[] links = new long[EXPECTED_MAX];
+
     private int levels;
     private int count;
 
@@ -42,14 +45,18 @@ final class FetchedPaths {
         for (int i = 0; i < keys; i++) {
             searches[i] = (long) HEAD << 32 | ((usedLevels - 1L) * EXPECTED_MAX + i);
         }
-        // A search goes ahead or down by a mask. A mispredicted branch would wait for its cache miss.
         for (int open = keys, kept; open > 0; open = kept) {
+            // The shorter this loop is, the more of its loads the processor starts before the first one has ended.
+            for (int i = 0; i < open; i++) {
+                links[i] = nodes.getLong(Memtable.linkAt((int) (searches[i] >>> 32), (int) searches[i] / EXPECTED_MAX));
+            }
+            // A search goes ahead or down by a mask, since a branch would often be mispredicted.
             kept = 0;
             for (int i = 0; i < open; i++) {
                 int node = (int) (searches[i] >>> 32);
                 int place = (int) searches[i];
                 before[place] = node;
-                long link = nodes.getLong(Memtable.linkAt(node, place / EXPECTED_MAX));
+                long link = links[i];
                 long negativeIfBelow = (link >> NODE_BITS) - digests[place % EXPECTED_MAX];
                 long negativeIfLinked = link | -link;
                 int ahead = (int) ((negativeIfBelow & negativeIfLinked) >> 63);
