@@ -11,11 +11,13 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.format.Codec;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.SegmentShrinker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -188,6 +190,38 @@ class CollectionAtRestTest {
         long end = System.nanoTime() + Duration.ofSeconds(30).toNanos();
         while (!condition.getAsBoolean() && System.nanoTime() - end < 0) {
             LockSupport.parkNanos(1_000_000);
+        }
+    }
+
+    @Test
+    void textIsSmallerAtRestThanACollectionUnderLoadMakesIt() {
+        Random random = new Random(1);
+        byte[] target = new byte[Codec.LZ4.maxCompressedBytes(VALUE_BYTES)];
+        List<byte[]> texts = new ArrayList<>();
+        long quickBytes = 0;
+        try (Store store = open(files, OPTIONS)) {
+            for (int i = 0; i < 2 * KEYS; i++) {
+                StringBuilder words = new StringBuilder();
+                while (words.length() < VALUE_BYTES) {
+                    words.append("{\"customer\":").append(random.nextInt(50)).append("},");
+                }
+                texts.add(words.substring(0, VALUE_BYTES).getBytes(StandardCharsets.US_ASCII));
+                quickBytes += Codec.LZ4.compress(texts.get(i), 0, VALUE_BYTES, target, 0);
+                store.put(key(i), texts.get(i), Durability.ACCEPTED);
+            }
+            store.compact();
+            rest(store);
+            double movedPart = store.stats().movedBytes() / (2.0 * DATA_BYTES);
+            long bytes = tablesAndValues().stream()
+                    .mapToLong(files.disk()::sizeBytes)
+                    .sum();
+            assertThat(movedPart).isBetween(0.9, 1.01);
+            assertThat(bytes).isLessThan((long) (0.9 * movedPart * quickBytes));
+            for (int i = 0; i < texts.size(); i++) {
+                assertThat(Arrays.equals(store.get(key(i)), texts.get(i)))
+                        .as("key %d", i)
+                        .isTrue();
+            }
         }
     }
 

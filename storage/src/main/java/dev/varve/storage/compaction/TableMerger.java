@@ -13,6 +13,7 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
+import dev.varve.storage.log.ValueRunWriter;
 import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.log.ValueSegments;
 import java.io.IOException;
@@ -79,18 +80,22 @@ public final class TableMerger {
      * @throws InterruptedIOException if the merge was cancelled. After any exception all new files have been deleted
      */
     public MergeResult write(MergeRequest merge) throws IOException {
-        return write(merge, () -> true);
+        return write(merge, values.newRun(), () -> true);
     }
 
     /**
-     * Like {@link #write(MergeRequest)}, for a merge that may stop moving values. It then still writes all entries, so
-     * the values that it has moved stay moved.
+     * Like {@link #write(MergeRequest)}, for a quiet store. The merge compresses values thoroughly, and may stop moving
+     * them. It then still writes all entries, so the values that it has moved stay moved.
      *
-     * @param moving checked after each batch of values; once it is false, the other values stay in their victims
+     * @param quiet checked after each batch of values; once it is false, the other values stay in their victims
      */
-    public MergeResult write(MergeRequest merge, BooleanSupplier moving) throws IOException {
+    public MergeResult writeAtRest(MergeRequest merge, BooleanSupplier quiet) throws IOException {
+        return write(merge, values.newThoroughRun(), quiet);
+    }
+
+    private MergeResult write(MergeRequest merge, ValueRunWriter run, BooleanSupplier moving) throws IOException {
         Sequence tables = new Sequence(merge);
-        ValueMover mover = new ValueMover(segments, values.newRun(), merge.victims(), moving, inlineBytesMax, tables);
+        ValueMover mover = new ValueMover(segments, run, merge.victims(), moving, inlineBytesMax, tables);
         Output output = new Output(mover);
         RemovedRuns removed = merge.removed();
         try {

@@ -91,6 +91,16 @@ public enum Codec {
         return ifWorthIt(encode(source, from, length, target, at), length);
     }
 
+    /**
+     * Like {@link #compress}, for work that competes with nobody. {@link #LZ4} then takes three times as long. Its result
+     * has the same format, but fewer and longer matches. So it is smaller, and is decompressed sooner.
+     */
+    public int compressThoroughly(byte[] source, int from, int length, byte[] target, int at) {
+        return this == LZ4
+                ? ifWorthIt(Lz4.encodeThoroughly(source, from, length, target, at), length)
+                : compress(source, from, length, target, at);
+    }
+
     /** Like {@link #compress} of {@link #ZSTD}, for work that competes with clients for the processors. */
     public static int compressQuickly(byte[] source, int from, int length, byte[] target, int at) {
         return ifWorthIt(Zstd.encode(source, from, length, target, at, Zstd.QUICK_LEVEL), length);

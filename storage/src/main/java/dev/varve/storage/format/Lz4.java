@@ -13,6 +13,15 @@ final class Lz4 {
     private static final LZ4SafeDecompressor DECOMPRESSOR =
             LZ4Factory.fastestInstance().safeDecompressor();
 
+    /** The lowest level of LZ4 HC that searches for longer matches. Higher levels gain little. */
+    private static final int THOROUGH_LEVEL = 3;
+
+    /** Shorter data hardly gains by the search, and each call has to clear a large table. */
+    private static final int THOROUGH_BYTES_MIN = 2 << 10;
+
+    /** Some garbage collectors, and so every thread, wait while the library uses an array. */
+    private static final int THOROUGH_BYTES_MAX = 256 << 10;
+
     private Lz4() {}
 
     static int bound(int length) {
@@ -21,6 +30,13 @@ final class Lz4 {
 
     static int encode(byte[] source, int from, int length, byte[] target, int at) {
         return COMPRESSOR.compress(source, from, length, target, at, bound(length));
+    }
+
+    static int encodeThoroughly(byte[] source, int from, int length, byte[] target, int at) {
+        LZ4Compressor compressor = length < THOROUGH_BYTES_MIN || length > THOROUGH_BYTES_MAX
+                ? COMPRESSOR
+                : LZ4Factory.fastestInstance().highCompressor(THOROUGH_LEVEL);
+        return compressor.compress(source, from, length, target, at, bound(length));
     }
 
     /**

@@ -11,13 +11,15 @@ public final class ValueRunWriter {
 
     private final ValueSegments values;
     private final int segmentBytes;
+    private final boolean thorough;
     private final List<Segment> written = new ArrayList<>();
     private final List<ValueSegmentInfo> finished = new ArrayList<>();
     private @Nullable ValueSegmentWriter current;
 
-    ValueRunWriter(ValueSegments values, int segmentBytes) {
+    ValueRunWriter(ValueSegments values, int segmentBytes, boolean thorough) {
         this.values = values;
         this.segmentBytes = segmentBytes;
+        this.thorough = thorough;
     }
 
     /** Adds the cursor's current frame. */
@@ -28,7 +30,7 @@ public final class ValueRunWriter {
             writer = null;
         }
         if (writer == null) {
-            writer = values.create();
+            writer = values.create(thorough);
             written.add(writer.segment());
             current = writer;
         }

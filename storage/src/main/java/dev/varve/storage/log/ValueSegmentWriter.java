@@ -21,6 +21,7 @@ final class ValueSegmentWriter {
 
     private final Segment segment;
     private final Codec codec;
+    private final boolean thorough;
     private final ObjectPool<ByteBuffer> buffers;
     private final ByteBuffer buffer;
     private ByteBuffer compressed = ByteBuffer.allocate(0);
@@ -32,12 +33,14 @@ final class ValueSegmentWriter {
     /**
      * @param segment a new segment
      * @param codec compresses values
+     * @param thorough true to {@linkplain Codec#compressThoroughly take more time} for that
      * @param buffers pool of write buffers
      */
-    ValueSegmentWriter(Segment segment, StoreId storeId, Codec codec, ObjectPool<ByteBuffer> buffers)
+    ValueSegmentWriter(Segment segment, StoreId storeId, Codec codec, boolean thorough, ObjectPool<ByteBuffer> buffers)
             throws IOException {
         this.segment = segment;
         this.codec = codec;
+        this.thorough = thorough;
         this.buffers = buffers;
         this.buffer = buffers.take().clear();
         write(new FileHeader(FileKind.VALUES, storeId, segment.id()).encode());
@@ -95,12 +98,10 @@ final class ValueSegmentWriter {
             compressed = ByteBuffer.allocate(room).order(ByteOrder.LITTLE_ENDIAN);
         }
         ByteBuffer source = frame.payload();
-        int stored = codec.compress(
-                source.array(),
-                source.arrayOffset() + frame.valueOffset(),
-                frame.valueLength(),
-                compressed.array(),
-                before);
+        int from = source.arrayOffset() + frame.valueOffset();
+        int stored = thorough
+                ? codec.compressThoroughly(source.array(), from, frame.valueLength(), compressed.array(), before)
+                : codec.compress(source.array(), from, frame.valueLength(), compressed.array(), before);
         if (stored > 0) {
             compressed.clear().limit(before + stored);
             compressed

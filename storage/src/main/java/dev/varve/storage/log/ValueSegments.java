@@ -70,12 +70,12 @@ public final class ValueSegments {
     }
 
     /** Creates a segment. It belongs to the store once the manifest names it. */
-    ValueSegmentWriter create() throws IOException {
+    ValueSegmentWriter create(boolean thorough) throws IOException {
         long id = ids.getAsLong();
         StoreFile file = files.create(path(id));
         Segment segment = segments.addValues(id, file);
         try {
-            return new ValueSegmentWriter(segment, storeId, codec, buffers);
+            return new ValueSegmentWriter(segment, storeId, codec, thorough, buffers);
         } catch (IOException | RuntimeException | Error e) {
             remove(segment);
             throw e;
@@ -84,7 +84,12 @@ public final class ValueSegments {
 
     /** Starts a run of new segments. */
     public ValueRunWriter newRun() {
-        return new ValueRunWriter(this, segmentBytes);
+        return new ValueRunWriter(this, segmentBytes, false);
+    }
+
+    /** Like {@link #newRun}, for values that are {@linkplain Codec#compressThoroughly compressed thoroughly}. */
+    public ValueRunWriter newThoroughRun() {
+        return new ValueRunWriter(this, segmentBytes, true);
     }
 
     /** Removes a segment, which the manifest does not name and nothing reads, and deletes its file. */

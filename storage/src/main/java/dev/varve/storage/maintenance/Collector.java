@@ -26,7 +26,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -207,9 +206,9 @@ final class Collector {
         cold = found;
     }
 
-    /** Tells a merge whether it should still move values. At rest it stops when clients return. */
-    BooleanSupplier moving(Begin begin) {
-        return begin.resting ? quiet::lasts : () -> true;
+    /** Tells a merge at rest whether it should still move values. It stops when clients return. */
+    boolean isQuiet() {
+        return quiet.lasts();
     }
 
     /** True if there is no space for more log, or was none for a merge. Then collection precedes all other merges. */

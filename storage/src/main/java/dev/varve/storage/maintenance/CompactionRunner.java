@@ -2,6 +2,7 @@ package dev.varve.storage.maintenance;
 
 import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.CompactionPicker;
+import dev.varve.storage.compaction.MergeRequest;
 import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.StateListener;
@@ -75,8 +76,8 @@ final class CompactionRunner {
     private void merge(Compaction due, Levels tables, Set<Long> damaged, BooleanSupplier cancelled) throws IOException {
         long begin = ticker.nanos();
         Collector.Begin then = collector.begin();
-        BooleanSupplier moving = collector.moving(then);
-        MergeResult result = merger.write(merges.build(due, tables, damaged, new Steps(due, cancelled)), moving);
+        MergeRequest merge = merges.build(due, tables, damaged, new Steps(due, cancelled));
+        MergeResult result = then.resting() ? merger.writeAtRest(merge, collector::isQuiet) : merger.write(merge);
         editor.merged(due.inputs().map(TableInfo::id).collect(Collectors.toSet()), due.target(), result);
         if (due.isRewriting()) {
             collector.rewritten(due.upper().getFirst(), due.level(), tables, result);

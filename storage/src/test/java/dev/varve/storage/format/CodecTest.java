@@ -42,6 +42,20 @@ class CodecTest {
 
     @ParameterizedTest
     @EnumSource
+    void whatIsCompressedThoroughlyComesBackAndNoiseIsLeftAlone(Codec codec) throws Exception {
+        for (int length : new int[] {100, 2047, 2048, 100_000, 256 << 10, (256 << 10) + 1}) {
+            byte[] source = halfRandom(length + 5);
+            byte[] target = new byte[3 + codec.maxCompressedBytes(length)];
+            int stored = codec.compressThoroughly(source, 5, length, target, 3);
+            assertThat(codec.decompress(target, 3, stored, length))
+                    .isEqualTo(Arrays.copyOfRange(source, 5, length + 5));
+            new Random(1).nextBytes(source);
+            assertThat(codec.compressThoroughly(source, 5, length, target, 3)).isZero();
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
     void buffersThatBeginWithinAnArrayAreRestoredWhereTheyBegin(Codec codec) throws Exception {
         byte[] source = halfRandom(1024);
         byte[] compressed = compressed(codec, source);
