@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -222,6 +223,13 @@ final class PendingCommand implements WriteCallback {
         command.keys().forEach(key -> keys.add(new HeldKey(key)));
         used.forEach(key -> keys.add(new HeldKey(key.key)));
         return keys;
+    }
+
+    /** Returns the event loop for a second quick run, or null. Several keys are read sooner by the pool, in parallel. */
+    @Nullable
+    Executor loopForSecondRun() {
+        WaitObserver observer = command.observer();
+        return observer != null && runs == 1 && keys().stream().distinct().count() == 1 ? observer.eventLoop() : null;
     }
 
     /** Remembers the keys that a stopped run has used. */

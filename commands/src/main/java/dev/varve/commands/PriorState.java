@@ -46,7 +46,9 @@ final class PriorState implements ReadCosts {
         TURN,
         /** The commit of a pending write, which gives it its revision. */
         COMMIT,
-        /** A thread of the read pool: the run needs the disk, or has spent its budget. */
+        /** The disk: the run has missed something in memory. */
+        DISK,
+        /** A thread of the read pool: the run may need the disk, or has spent its budget. */
         THREAD,
         /** Memory for its values. */
         MEMORY
@@ -447,7 +449,9 @@ final class PriorState implements ReadCosts {
 
     /** Stops a quick run before a read from disk. */
     void needDisk() {
-        needThread();
+        if (!slow) {
+            throw stop(Wait.DISK);
+        }
         host.readsDisk(command, !readDisk);
         readDisk = true;
     }

@@ -1,5 +1,8 @@
 package dev.varve.commands;
 
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Learns what a command waits for before it is decided. A command that is decided at once causes no call. The methods
  * may be called by any thread, also under the sequencer's lock, so they must be quick.
@@ -21,4 +24,12 @@ public interface WaitObserver {
 
     /** The command has read something that was not in memory. The times are those of the store's ticker. */
     void readDisk(long beginNanos, long endNanos);
+
+    /**
+     * Returns the event loop of the sender, or null if it has none. The loop runs a task after the requests that it has
+     * already received. The sequencer waits in this way for a short read from disk.
+     */
+    default @Nullable Executor eventLoop() {
+        return null;
+    }
 }

@@ -34,7 +34,11 @@ import org.jspecify.annotations.Nullable;
  * run</em> is made by the submitting thread under the lock, so nothing can interfere. If it stops, the command queues
  * on its keys and waits; see {@link PriorState.Wait}. A <em>slow run</em> is made by a thread of the read pool without
  * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, or a key that
- * has expired since. Only threads of the pool apply the operations of commands that have waited.
+ * has expired since. The committing thread never applies the operations of commands that have waited.
+ *
+ * <p>A quick run that misses its only key in memory has made the system start to read it. So the sender's event loop
+ * makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the command
+ * is spared two thread switches.
  *
  * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
  * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when
@@ -200,7 +204,7 @@ public final class WriteSequencer {
             } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
             } else {
-                decide(pending);
+                decide(pending, true);
             }
             settle();
             actions = outbox.take();
@@ -352,13 +356,17 @@ public final class WriteSequencer {
             if (command == null) {
                 return;
             }
-            decide(command);
+            decide(command, false);
         }
     }
 
-    /** Decides a command that no other one is ahead of, or makes it wait. */
+    /**
+     * Decides a command that no other one is ahead of, or makes it wait.
+     *
+     * @param own whether this thread is the one of the command's sender
+     */
     @GuardedBy("lock")
-    private void decide(PendingCommand pending) {
+    private void decide(PendingCommand pending, boolean own) {
         if (!users.isPassedBy(pending) && !isAllowed(pending)) {
             return;
         }
@@ -373,7 +381,7 @@ public final class WriteSequencer {
                             StoreException.Kind.OVERLOADED,
                             "the write was started " + RUNS_MAX
                                     + " times, since other writes used its keys; nothing was written"));
-        } else if (pending.waiting && pending.hasOperations()) {
+        } else if (!own && pending.hasOperations()) {
             startSlowRun(pending);
         } else {
             Run run = newRun(pending, false);
@@ -426,9 +434,14 @@ public final class WriteSequencer {
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
             case MEMORY -> waiting.awaitMemory(pending);
-            case THREAD -> {
+            case DISK, THREAD -> {
                 waiting.enqueue(pending);
-                startSlowRun(pending);
+                Executor loop = wait == PriorState.Wait.DISK ? pending.loopForSecondRun() : null;
+                if (loop == null) {
+                    startSlowRun(pending);
+                } else {
+                    outbox.add(() -> repeatOn(loop, pending));
+                }
             }
         }
     }
@@ -524,6 +537,33 @@ public final class WriteSequencer {
             write.followers.forEach(follower -> outbox.follow(write, follower));
             write.waiters.forEach(waiting::wake);
         }
+    }
+
+    // ---- Second quick runs.
+
+    private void repeatOn(Executor loop, PendingCommand pending) {
+        try {
+            loop.execute(() -> repeat(pending));
+        } catch (RejectedExecutionException stopped) {
+            repeat(pending);
+        }
+    }
+
+    /** Decides a command that owns its keys, without a thread of the pool if memory has them by now. */
+    private void repeat(PendingCommand pending) {
+        List<Runnable> actions;
+        lock.lock();
+        try {
+            settle();
+            if (pending.waiting) { // Otherwise its epoch has ended, and it has failed.
+                decide(pending, true);
+            }
+            settle();
+            actions = outbox.take();
+        } finally {
+            lock.unlock();
+        }
+        act(actions);
     }
 
     // ---- Slow runs.

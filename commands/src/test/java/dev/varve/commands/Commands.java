@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.operations.Operation;
 import dev.varve.storage.WriteBatch;
 import java.util.List;
+import java.util.concurrent.Executor;
 
 /** Commands of an anonymous sender. */
 final class Commands {
@@ -19,6 +20,35 @@ final class Commands {
                 null,
                 Sender.ANONYMOUS,
                 null);
+    }
+
+    /** Returns a command as one whose sender has an event loop. */
+    static Command from(Executor loop, Command command) {
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void began(Wait wait) {}
+
+            @Override
+            public void ended(Wait wait) {}
+
+            @Override
+            public void readDisk(long beginNanos, long endNanos) {}
+
+            @Override
+            public Executor eventLoop() {
+                return loop;
+            }
+        };
+        return new Command(
+                command.conditions(),
+                command.changes(),
+                command.operations(),
+                command.onFailure(),
+                command.resultBytesMax(),
+                command.request(),
+                command.sender(),
+                command.users(),
+                observer);
     }
 
     static Command of(List<Operation> operations) {

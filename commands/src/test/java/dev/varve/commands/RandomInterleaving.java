@@ -245,7 +245,8 @@ final class RandomInterleaving {
     }
 
     private void issue() {
-        issue(bySomebody(command()));
+        Command command = bySomebody(command());
+        issue(chance(50) ? Commands.from(coldReads, command) : command);
     }
 
     private void issue(Command command) {

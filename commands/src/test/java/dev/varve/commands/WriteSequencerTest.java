@@ -13,6 +13,7 @@ import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -59,6 +60,65 @@ final class WriteSequencerTest {
         Answer behind = submit(Commands.put(A, ONE));
         log.commitAll();
         assertThat(behind.committed).isEqualTo(1);
+    }
+
+    @Test
+    void aKeyThatHasArrivedInMemoryIsDecidedByTheEventLoopAndKeepsItsOrder() {
+        ManualExecutor loop = new ManualExecutor();
+        log.preload(A, ONE);
+        log.setColdOnce(A);
+        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
+        Answer later = submit(Commands.put(A, ONE));
+        assertThat(log.pending()).isZero();
+        loop.runAll();
+        assertThat(coldReads.size()).isZero();
+        log.commitAll();
+        assertThat(List.of(increment.committed, later.committed)).containsExactly(2L, 3L);
+    }
+
+    @Test
+    void aKeyThatIsStillMissingIsReadByThePool() {
+        ManualExecutor loop = new ManualExecutor();
+        log.setCold(A, true);
+        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
+        loop.run(0);
+        assertThat(List.of(loop.size(), coldReads.size())).containsExactly(0, 1);
+        coldReads.runAll();
+        log.commitAll();
+        assertThat(increment.committed).isEqualTo(1);
+    }
+
+    @Test
+    void severalKeysGoToThePoolAtOnce() {
+        ManualExecutor loop = new ManualExecutor();
+        log.setCold(A, true);
+        List<Condition> absent = Stream.of(A, B)
+                .flatMap(key -> Commands.putIfAbsent(key, ONE).conditions().stream())
+                .toList();
+        submit(Commands.from(loop, Commands.writeIf(absent, new WriteBatch().put(A, ONE))));
+        assertThat(List.of(loop.size(), coldReads.size())).containsExactly(0, 1);
+    }
+
+    @Test
+    void aCommandIsDecidedAlthoughItsEventLoopHasStopped() {
+        ManualExecutor loop = new ManualExecutor();
+        loop.rejects = true;
+        log.setColdOnce(A);
+        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
+        log.commitAll();
+        assertThat(increment.committed).isEqualTo(1);
+    }
+
+    @Test
+    void aCommandWhoseEpochEndsBeforeItsSecondRunIsNotWritten() {
+        ManualExecutor loop = new ManualExecutor();
+        log.setColdOnce(A);
+        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
+        sequencer.suspend(full);
+        sequencer.resume(log);
+        loop.run(0);
+        assertThat(increment.failure).isEqualTo(full);
+        assertThat(log.pending()).isZero();
     }
 
     @Test

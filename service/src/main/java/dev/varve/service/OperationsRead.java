@@ -30,6 +30,9 @@ final class OperationsRead {
     /** Whether the operation on one key reads rows, which must be of the same revision as their head. */
     private boolean needsSnapshot;
 
+    /** Whether the last attempt has missed something in memory. */
+    private boolean cold;
+
     OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
         this.reading = reading;
         this.operations = operations;
@@ -41,10 +44,10 @@ final class OperationsRead {
         // The view checks each key too, but a command may fail before it reaches its later keys.
         List<byte[]> keys = requireRights();
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
-        if (results == null) {
-            inPool(() -> reserve(0));
-        } else {
+        if (results != null) {
             reader.results(results);
+        } else if (!(cold && isOneKey() && reading.triesAgain(this::begin))) {
+            inPool(() -> reserve(0));
         }
     }
 
@@ -56,6 +59,7 @@ final class OperationsRead {
             }
             return apply(ReadView.resident(reading, moment, this::fits), false);
         } catch (ReadView.Stop stop) {
+            cold = stop.need == ReadView.Need.DISK;
             return null;
         } catch (StoreException e) {
             if (e.kind() == StoreException.Kind.CORRUPTION) {
@@ -120,7 +124,7 @@ final class OperationsRead {
                     case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
                     case TIME ->
                         () -> Reading.guarded(reader, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
-                    case THREAD, SNAPSHOT -> {
+                    case DISK, THREAD, SNAPSHOT -> {
                         needsSnapshot = true;
                         yield () -> inPool(this::read);
                     }

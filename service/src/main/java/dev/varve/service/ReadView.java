@@ -43,7 +43,9 @@ final class ReadView implements KeyView, ReadCosts {
 
     /** What the operations need, and this view may not use. */
     enum Need {
-        /** A thread of the read pool, for the disk or for much work. */
+        /** The disk: the system has started to read what memory lacks. */
+        DISK,
+        /** A thread of the read pool, for a scan or for much work. */
         THREAD,
         /** More memory. */
         MEMORY,
@@ -163,7 +165,7 @@ final class ReadView implements KeyView, ReadCosts {
 
     private @Nullable Stored checked(@Nullable Stored found) {
         if (found != null && found.isCold()) {
-            throw new Stop(Need.THREAD);
+            throw new Stop(Need.DISK);
         } else if (found != null) {
             requireTime(found.deadlineMicros());
         }

@@ -27,6 +27,7 @@ final class Reading {
     long lag = -1;
 
     private boolean hasTime;
+    private boolean triedAgain;
 
     /** @throws StoreException if the node has no store now */
     Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
@@ -100,6 +101,23 @@ final class Reading {
         } else {
             then.run();
         }
+    }
+
+    /**
+     * Repeats a step that has missed its key in memory, on the thread of the request and after its other work. The miss
+     * has made the system start to read. So on a busy server the key is mostly there by then, and the request is spared
+     * two thread switches.
+     *
+     * @return false, with nothing done, if the request has had its second try
+     */
+    boolean triesAgain(Runnable step) {
+        if (triedAgain) {
+            return false;
+        }
+        triedAgain = true;
+        request.waitsFor(ReadRequest.Wait.DISK);
+        request.suspend().execute(() -> guarded(request, step));
+        return true;
     }
 
     /** Returns a snapshot without the keys that have expired. */

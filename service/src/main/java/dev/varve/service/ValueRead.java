@@ -51,7 +51,7 @@ final class ValueRead {
             tellIndexed(indexed, revision);
             return;
         }
-        Lookup lookup = Lookup.COLD;
+        Lookup lookup;
         try {
             lookup = store.lookup(key);
         } catch (StoreException e) {
@@ -59,13 +59,19 @@ final class ValueRead {
             if (e.kind() != StoreException.Kind.CORRUPTION && !e.isWrongType()) {
                 throw e;
             }
+            readInPool();
+            return;
         }
-        if (lookup.state() == Lookup.State.COLD) {
-            reader.waitsFor(ReadRequest.Wait.DISK);
-            reading.pool.run(reader, this::read);
-        } else {
+        if (lookup.state() != Lookup.State.COLD) {
             tell(lookup, revision);
+        } else if (!reading.triesAgain(this::begin)) {
+            readInPool();
         }
+    }
+
+    private void readInPool() {
+        reader.waitsFor(ReadRequest.Wait.DISK);
+        reading.pool.run(reader, this::read);
     }
 
     /** Returns whether the index has all that the reader needs. */

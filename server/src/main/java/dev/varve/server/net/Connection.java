@@ -87,7 +87,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         this.channel = channel;
         this.refusal = refusal;
         this.timeouts = new ConnectionTimeouts(loop.network().timeouts(), loop.now());
-        this.waits = new ClientWaits(loop.network().ticker(), loop.now());
+        this.waits = new ClientWaits(loop.network().ticker(), loop.now(), loop.eventLoop());
         this.recorder = new RequestRecorder(this, loop.traffic(), waits);
     }
 

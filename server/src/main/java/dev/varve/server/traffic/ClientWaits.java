@@ -5,6 +5,7 @@ import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.WaitLog;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +41,7 @@ public final class ClientWaits implements WaitObserver {
     }
 
     private final LongSupplier ticker;
+    private final Executor eventLoop;
     private @Nullable Map<Kind, WaitLog> logs;
 
     /** The marks since the last answer, as bits. */
@@ -50,8 +52,9 @@ public final class ClientWaits implements WaitObserver {
     private long coldReadNanos;
     private long revisionNanos;
 
-    public ClientWaits(LongSupplier ticker, long nowNanos) {
+    public ClientWaits(LongSupplier ticker, long nowNanos, Executor eventLoop) {
         this.ticker = ticker;
+        this.eventLoop = eventLoop;
         this.writeNanos = nowNanos;
         this.coldReadNanos = nowNanos;
         this.revisionNanos = nowNanos;
@@ -86,6 +89,11 @@ public final class ClientWaits implements WaitObserver {
     @Override
     public void readDisk(long beginNanos, long endNanos) {
         add(Kind.COLD_WRITE, beginNanos, endNanos);
+    }
+
+    @Override
+    public Executor eventLoop() {
+        return eventLoop;
     }
 
     private static Kind kind(Wait wait) {

@@ -18,7 +18,7 @@ class StagesTest {
 
     private static final long MILLI = 1_000_000;
 
-    private final ClientWaits client = new ClientWaits(() -> 0, 0);
+    private final ClientWaits client = new ClientWaits(() -> 0, 0, Runnable::run);
     private long pausedMillis = 1000;
 
     private static Periods during(long begin, long end) {
