@@ -229,7 +229,7 @@ final class PendingCommand implements WriteCallback {
     @Nullable
     Executor loopForSecondRun() {
         WaitObserver observer = command.observer();
-        return observer != null && runs == 1 && keys().stream().distinct().count() == 1 ? observer.eventLoop() : null;
+        return observer != null && runs == 1 && queuedOn.size() == 1 ? observer.eventLoop() : null;
     }
 
     /** Remembers the keys that a stopped run has used. */

@@ -36,9 +36,9 @@ import org.jspecify.annotations.Nullable;
  * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, or a key that
  * has expired since. The committing thread never applies the operations of commands that have waited.
  *
- * <p>A quick run that misses its only key in memory has made the system start to read it. So the sender's event loop
- * makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the command
- * is spared two thread switches.
+ * <p>A quick run that misses its only key in memory has usually made the system start to read it. So the sender's event
+ * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
+ * command is spared two thread switches.
  *
  * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
  * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when

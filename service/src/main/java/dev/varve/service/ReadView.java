@@ -43,7 +43,7 @@ final class ReadView implements KeyView, ReadCosts {
 
     /** What the operations need, and this view may not use. */
     enum Need {
-        /** The disk: the system has started to read what memory lacks. */
+        /** The disk, since something is not in memory. */
         DISK,
         /** A thread of the read pool, for a scan or for much work. */
         THREAD,

@@ -105,8 +105,8 @@ final class Reading {
 
     /**
      * Repeats a step that has missed its key in memory, on the thread of the request and after its other work. The miss
-     * has made the system start to read. So on a busy server the key is mostly there by then, and the request is spared
-     * two thread switches.
+     * has usually made the system start to read. So on a busy server the key is mostly there by then, and the request
+     * is spared two thread switches.
      *
      * @return false, with nothing done, if the request has had its second try
      */

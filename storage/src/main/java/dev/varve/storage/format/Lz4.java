@@ -5,13 +5,14 @@ import net.jpountz.lz4.LZ4Compressor;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 import net.jpountz.lz4.LZ4SafeDecompressor;
+import net.jpountz.util.Native;
 
 /** Implements {@link Codec#LZ4}. It is a class of its own so that the library is loaded on first use. Thread-safe. */
 final class Lz4 {
 
-    private static final LZ4Compressor COMPRESSOR = LZ4Factory.fastestInstance().fastCompressor();
-    private static final LZ4SafeDecompressor DECOMPRESSOR =
-            LZ4Factory.fastestInstance().safeDecompressor();
+    private static final LZ4Factory FACTORY = LZ4Factory.fastestInstance();
+    private static final LZ4Compressor COMPRESSOR = FACTORY.fastCompressor();
+    private static final LZ4SafeDecompressor DECOMPRESSOR = FACTORY.safeDecompressor();
 
     /** The lowest level of LZ4 HC that searches for longer matches. Higher levels gain little. */
     private static final int THOROUGH_LEVEL = 3;
@@ -21,6 +22,10 @@ final class Lz4 {
 
     /** Some garbage collectors, and so every thread, wait while the library uses an array. */
     private static final int THOROUGH_BYTES_MAX = 256 << 10;
+
+    /** The library's port to Java would allocate its large table on the heap, for each value. */
+    private static final LZ4Compressor THOROUGH =
+            Native.isLoaded() ? FACTORY.highCompressor(THOROUGH_LEVEL) : COMPRESSOR;
 
     private Lz4() {}
 
@@ -33,9 +38,7 @@ final class Lz4 {
     }
 
     static int encodeThoroughly(byte[] source, int from, int length, byte[] target, int at) {
-        LZ4Compressor compressor = length < THOROUGH_BYTES_MIN || length > THOROUGH_BYTES_MAX
-                ? COMPRESSOR
-                : LZ4Factory.fastestInstance().highCompressor(THOROUGH_LEVEL);
+        LZ4Compressor compressor = length < THOROUGH_BYTES_MIN || length > THOROUGH_BYTES_MAX ? COMPRESSOR : THOROUGH;
         return compressor.compress(source, from, length, target, at, bound(length));
     }
 

@@ -110,7 +110,11 @@ final class LinuxFile implements StoreFile {
         boolean keep = !isScarce(target) || RecentReads.ofProcess().contains(id, position);
         begin();
         try {
-            return calls.readResident(descriptor, target, position, keep);
+            boolean found = calls.readResident(descriptor, target, position, keep);
+            if (found && !keep) { // A miss is not recorded, since the same request reads the page again.
+                RecentReads.ofProcess().add(id, position);
+            }
+            return found;
         } finally {
             end();
         }

@@ -180,13 +180,37 @@ class LinuxFileTest {
         assumeTheSystemCanReadWithoutKeeping();
         try (LinuxFile file = open(-1)) {
             file.expectSeldomReads();
-            var _ = resident(file); // A quick disk can deliver a page during the question, so any answer is right.
+            int delivered = resident(file); // A quick disk can deliver a page during the question. That is a read.
             forgetIt(); // What was begun to be read for a question is not kept, whoever reads it then.
             readPages(file, 0);
-            assertThat(kept()).isLessThan(PAGES / 4 / 2);
+            assertThat(kept()).isLessThan(delivered + PAGES / 4 / 2);
             forgetIt();
             readPages(file, 0);
             assertThat(resident(file)).isGreaterThan(PAGES / 4 / 2);
+        }
+    }
+
+    @Test
+    void aPageIsKeptAtItsSecondReadAlthoughNoReadHasWaited() throws Exception {
+        assumeTheSystemCanReadWithoutKeeping();
+        try (LinuxFile file = open(-1)) {
+            file.expectSeldomReads();
+            askUntilDelivered(file);
+            assertThat(kept()).isLessThan(PAGES / 4 / 2);
+            forgetIt();
+            askUntilDelivered(file);
+            assertThat(kept()).isGreaterThan(PAGES / 4 / 2);
+        }
+    }
+
+    private void askUntilDelivered(LinuxFile file) throws Exception {
+        for (int page = 0; page < PAGES; page += 4) {
+            for (int tries = 0; !file.readResident(target.clear(), (long) page * PAGE); tries++) {
+                assumeThat(tries)
+                        .as("questions to a system that never answers without waiting")
+                        .isLessThan(10_000);
+                Thread.sleep(1);
+            }
         }
     }
 
