@@ -98,8 +98,10 @@ class BodyTimeoutTest {
         Duration timeout = Duration.ofMillis(20);
         BodyTimeout<String> body = new BodyTimeout<>(slow, timeout);
         body.onSubscribe(new Source());
-        slow.subscription.join().request(1);
-        body.onNext(bytes("ab"));
+        synchronized (body) { // Its timer cannot act between the two.
+            slow.subscription.join().request(1);
+            body.onNext(bytes("ab"));
+        }
         // Another body with the same timeout fails in the meantime, so this one would have failed as well.
         BodyTimeout<String> other = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), timeout);
         other.onSubscribe(new Source());

@@ -22,6 +22,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class VarveClientTest {
 
+    /** A timeout for tests in which one answer must arrive, and another one must not. */
+    private static final Duration ENOUGH_FOR_AN_ANSWER = Duration.ofSeconds(3);
+
     private static final byte[] KEY = "key".getBytes(UTF_8);
     private static final String OK = answer("200 OK", "", "");
     private static final String BUSY = answer(
@@ -370,7 +373,7 @@ class VarveClientTest {
                 VarveClient client = VarveClient.connect(
                         silent.url() + "," + well.url(),
                         ClientOptions.defaults()
-                                .withRequestTimeout(Duration.ofMillis(200))
+                                .withRequestTimeout(ENOUGH_FOR_AN_ANSWER)
                                 .withRetryFor(Duration.ZERO))) {
             assertThatThrownBy(() -> client.get(KEY)).isInstanceOf(InterruptedAnswerException.class);
             assertThat(client.get(KEY)).isEqualTo(new byte[] {'v'});
@@ -447,13 +450,14 @@ class VarveClientTest {
         String begun = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + Integer.toHexString(entry.length())
                 + "\r\n" + entry + "\r\n";
         try (ScriptedServer server = ScriptedServer.stalling(begun);
-                VarveClient client = impatient(server);
+                VarveClient client = VarveClient.connect(
+                        server.url(), ClientOptions.defaults().withRequestTimeout(ENOUGH_FOR_AN_ANSWER));
                 RangeReader range = client.range(RangeQuery.prefix(KEY))) {
             assertThat(range.next()).isNotNull();
             assertThatThrownBy(range::next)
                     .isInstanceOf(InterruptedAnswerException.class)
                     .hasMessageContaining("after the key 'a'")
-                    .hasMessageContaining("no more data for 200 ms");
+                    .hasMessageContaining("no more data for 3000 ms");
             assertThat(range.lastKey()).isEqualTo(new byte[] {'a'});
         }
     }

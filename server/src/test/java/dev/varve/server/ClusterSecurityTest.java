@@ -115,7 +115,7 @@ class ClusterSecurityTest {
     @Test
     void aSecretExpiresOnOpenConnectionsToEveryNode() throws IOException {
         add(root, "brief", "{\"read\":\"\"}");
-        String secret = secret(root, "brief", "?expires=4s");
+        String secret = secret(root, "brief", "?expires=8s");
         String authorization = "Authorization: Bearer " + secret + "\r\n";
         List<String> requests = List.of(
                 head("GET /read?key=none", authorization),

@@ -6,10 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -298,13 +301,18 @@ class KeyRoutesTest extends SharedServer {
     }
 
     @Test
-    void aKeyIsGoneWhenItsTimeIsOver() throws IOException {
-        assertThat(send("PUT /v1/key?key=short&ttl=500ms", "x").status()).isEqualTo(204);
-        assertThat(send("GET /v1/keys?prefix=short", "").text()).contains("\"ttl\":\"500ms\"");
-        for (long end = System.nanoTime() + 30_000_000_000L; get("short").status() != 404; ) {
-            assertThat(System.nanoTime()).isLessThan(end);
+    void aKeyIsGoneWhenItsTimeIsOver(@TempDir Path directory) throws IOException {
+        StoppedTime time = new StoppedTime();
+        try (VarveServer own =
+                time.start(ServerOptions.builder(directory).http("127.0.0.1", 0).build())) {
+            client.close();
+            client = new RawClient(own.httpAddress());
+            assertThat(send("PUT /v1/key?key=short&ttl=100ms", "x").status()).isEqualTo(204);
+            assertThat(send("GET /v1/keys?prefix=short", "").text()).contains("\"ttl\":\"500ms\"");
+            time.advance(Duration.ofMillis(101));
+            assertThat(get("short").status()).isEqualTo(404);
+            assertThat(store("short", "y", "If-None-Match: *").status()).isEqualTo(204);
         }
-        assertThat(store("short", "y", "If-None-Match: *").status()).isEqualTo(204);
     }
 
     @ParameterizedTest

@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.StoreOptions;
+import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -178,12 +178,6 @@ class LifecycleTest {
                 .hasMessageNotContaining("owner");
     }
 
-    private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
-    }
-
     private ServerOptions node(String name, int httpPort, Map<String, ClusterSettings.Address> peers) {
         return node(name, httpPort, peers, name.equals("a"));
     }
@@ -212,9 +206,9 @@ class LifecycleTest {
     @Test
     void aNodeThatWaitsForOthersIsLiveAndSaysForWhom() throws Exception {
         Map<String, ClusterSettings.Address> peers = Map.of(
-                "a", new ClusterSettings.Address("127.0.0.1", freePort()),
-                "b", new ClusterSettings.Address("127.0.0.1", freePort()));
-        int port = freePort();
+                "a", new ClusterSettings.Address("127.0.0.1", FreePort.find()),
+                "b", new ClusterSettings.Address("127.0.0.1", FreePort.find()));
+        int port = FreePort.find();
         InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             Future<VarveServer> first = threads.submit(() -> VarveServer.start(node("a", port, peers)));
@@ -245,7 +239,8 @@ class LifecycleTest {
     /** As after the others were removed. */
     @Test
     void theLastMemberOfAClusterStartsWithoutOtherPeers() throws IOException {
-        Map<String, ClusterSettings.Address> itself = Map.of("a", new ClusterSettings.Address("127.0.0.1", freePort()));
+        Map<String, ClusterSettings.Address> itself =
+                Map.of("a", new ClusterSettings.Address("127.0.0.1", FreePort.find()));
         assertThatThrownBy(() -> VarveServer.start(node("a", 0, itself, false)))
                 .as("with an empty directory")
                 .isInstanceOf(StartupException.class)

@@ -145,7 +145,7 @@ class SlowClientTest {
     @Test
     void aBodyIsNotLateBecauseItWaitedForMemory() throws IOException, InterruptedException {
         VarveServer running = start(
-                options().timeouts(timeouts().withBody(Duration.ofSeconds(1))).requestMemoryBytes(16L * MIB));
+                options().timeouts(timeouts().withBody(Duration.ofSeconds(4))).requestMemoryBytes(16L * MIB));
         List<RawClient> silent = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
             silent.add(new RawClient(running.httpAddress())

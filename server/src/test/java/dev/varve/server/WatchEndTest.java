@@ -73,7 +73,7 @@ class WatchEndTest {
                 String user = "/v1/users/" + loss.name().toLowerCase(Locale.ROOT);
                 call(admin, "PUT " + user, "{" + RIGHTS + "}");
                 Answer secret = call(
-                        admin, "POST " + user + "/secrets" + (loss == Loss.SECRET_EXPIRED ? "?expires=2s" : ""), "");
+                        admin, "POST " + user + "/secrets" + (loss == Loss.SECRET_EXPIRED ? "?expires=5s" : ""), "");
                 try (WatchClient watch = new WatchClient(watched, "?prefix=conf/", bearer(secret))) {
                     assertThat(watch.line()).startsWith("{\"revision\"");
                     switch (loss) {

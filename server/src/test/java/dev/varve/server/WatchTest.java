@@ -42,7 +42,13 @@ class WatchTest {
     }
 
     private VarveServer start(StoreOptions store) {
-        return start(store, Timeouts.defaults().withIdle(Duration.ofMillis(300)).withWrite(Duration.ofMillis(300)));
+        return start(store, Timeouts.defaults());
+    }
+
+    private VarveServer startImpatient() {
+        Duration brief = Duration.ofMillis(300);
+        return start(
+                StoreOptions.defaults(), Timeouts.defaults().withIdle(brief).withWrite(brief));
     }
 
     private VarveServer start(StoreOptions store, Timeouts timeouts) {
@@ -231,7 +237,7 @@ class WatchTest {
     @Test
     @Tag("proof")
     void anIdleWatchGetsProgressAndHeartbeatsAndOutlivesTheTimeouts() throws IOException {
-        VarveServer running = start();
+        VarveServer running = startImpatient();
         Store store = running.store();
         try (WatchClient watch = new WatchClient(running.httpAddress(), "?prefix=a&heartbeat=1s&timeout=10ms")) {
             watch.line();
@@ -244,7 +250,7 @@ class WatchTest {
 
     @Test
     void aSlowClientMissesNothingAndIsNotDisconnected() throws Exception {
-        VarveServer running = start();
+        VarveServer running = startImpatient();
         Store store = running.store();
         int writes = 3000;
         try (WatchClient watch = new WatchClient(new RawClient(running.httpAddress(), 4 * KIB), "")) {

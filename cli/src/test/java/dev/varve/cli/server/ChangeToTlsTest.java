@@ -9,11 +9,10 @@ import dev.varve.client.VarveException;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.testkit.network.FreePort;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -102,12 +101,6 @@ class ChangeToTlsTest {
         }
     }
 
-    static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
-    }
-
     private VarveServer start(
             String node, ServerOptions.@Nullable Tls tls, boolean plain, ClusterSettings.Credentials credentials) {
         return VarveServer.start(ServerOptions.builder(directory.resolve(node))
@@ -152,8 +145,8 @@ class ChangeToTlsTest {
     @BeforeEach
     void findPorts() throws IOException {
         for (String node : List.of("a", "b", "c")) {
-            http.put(node, freePort());
-            raft.put(node, new ClusterSettings.Address("127.0.0.1", freePort()));
+            http.put(node, FreePort.find());
+            raft.put(node, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
         }
     }
 

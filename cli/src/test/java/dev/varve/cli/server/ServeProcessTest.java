@@ -11,6 +11,7 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.testkit.network.FreePort;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -167,14 +168,14 @@ class ServeProcessTest {
     @Test
     @Tag("proof")
     void aNodeThatWaitsForItsClusterStopsWithExitCode0() throws Exception {
-        int http = ChangeToTlsTest.freePort();
-        String raft = "127.0.0.1:" + ChangeToTlsTest.freePort();
+        int http = FreePort.find();
+        String raft = "127.0.0.1:" + FreePort.find();
         Process node = start(
                 "--data=" + directory.resolve("data"),
                 "--http=127.0.0.1:" + http,
                 "--node-id=a",
                 "--raft=" + raft,
-                "--peers=a=" + raft + ",b=127.0.0.1:" + ChangeToTlsTest.freePort(),
+                "--peers=a=" + raft + ",b=127.0.0.1:" + FreePort.find(),
                 "--bootstrap");
         while (!isListening(http)) {
             assertThat(node.waitFor(20, TimeUnit.MILLISECONDS)).as(err(0)).isFalse();

@@ -172,7 +172,7 @@ class InteractiveShellTest {
         waitFor("'varve server'");
         server.restart();
         type("put a 1\rget a\r");
-        waitFor("1\n");
+        waitFor("get a\n1\n");
         end();
     }
 

@@ -15,6 +15,7 @@ import dev.varve.client.WriteBatch;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.testkit.network.FreePort;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.BufferedReader;
@@ -80,7 +81,7 @@ class RedisImportTest {
     }
 
     private RedisAddress startRedis(String... more) throws Exception {
-        int port = freePort();
+        int port = FreePort.find();
         Path home = Files.createDirectory(directory.resolve("redis-" + port));
         String settings = "port " + port + "\nbind 127.0.0.1\nsave \"\"\nrequirepass s3cret\nmasterauth s3cret\ndir "
                 + home + "\n" + String.join("\n", more) + "\n";
@@ -95,12 +96,6 @@ class RedisImportTest {
             Assumptions.abort("redis-server is not installed: " + e.getMessage());
         }
         return RedisAddress.parse("redis://:s3cret@127.0.0.1:" + port, null);
-    }
-
-    private static int freePort() throws IOException {
-        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return free.getLocalPort();
-        }
     }
 
     /** Waits for a server that is starting. */
@@ -402,14 +397,14 @@ class RedisImportTest {
     @Test
     @Tag("proof")
     void allMastersOfAClusterAreRead() throws Exception {
-        int bus = freePort();
+        int bus = FreePort.find();
         RedisAddress first = startRedis("cluster-enabled yes", "cluster-port " + bus);
         call(first, "CLUSTER ADDSLOTSRANGE 0 8000");
         assertThat(importFrom(as("default", first))).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("only 8001 of 16384 slots");
 
         RedisAddress second = startRedis(
-                "cluster-enabled yes", "cluster-port " + freePort(), "user plain on >s3cret ~* +@all -@dangerous");
+                "cluster-enabled yes", "cluster-port " + FreePort.find(), "user plain on >s3cret ~* +@all -@dangerous");
         call(first, "ACL SETUSER plain on >s3cret ~* +@all -@dangerous");
         call(second, "CLUSTER ADDSLOTSRANGE 8001 16383");
         call(second, "CLUSTER MEET 127.0.0.1 " + first.port() + " " + bus);
@@ -465,7 +460,7 @@ class RedisImportTest {
         String ca = file("ca", authority.getCertificatePEM());
         String own = file("own", signed.getCertificatePEM() + signed.getPrivateKeyPEM());
         String other = file("other", stranger.getCertificatePEM() + stranger.getPrivateKeyPEM());
-        int port = freePort();
+        int port = FreePort.find();
         call(
                 startRedis(
                         "tls-port " + port,
@@ -517,7 +512,7 @@ class RedisImportTest {
 
     @Test
     void aServerThatIsAwayOrNotRedisIsNamed() throws IOException {
-        String place = "127.0.0.1:" + freePort() + "/0";
+        String place = "127.0.0.1:" + FreePort.find() + "/0";
         assertThat(importFrom("redis://u:s3cret@" + place)).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err())
                 .contains("Cannot connect to redis://" + place + ": ")

@@ -77,6 +77,11 @@ class ClusterNodeTest {
         return answer;
     }
 
+    /** Writes what may be repeated, whether or not an election comes between. */
+    private static String writeSurely(ServedStore node, Command command) throws Exception {
+        return outcome(node, command, submit(node, command));
+    }
+
     /** Puts values of 16 KiB until something is so; each of them must be answered so that it is true of it. */
     private static void writeUntil(
             InProcessCluster cluster, String through, BooleanSupplier done, Predicate<String> answer) throws Exception {
@@ -132,8 +137,8 @@ class ClusterNodeTest {
             String first = write(cluster.node(follower), request);
             assertThat(first).startsWith("revision");
             assertThat(write(cluster.node(leader), refusal)).isEqualTo("refused at 0");
-            assertThat(write(cluster.node(leader), put("two"))).startsWith("revision");
-            assertThat(write(cluster.node(leader), Commands.put("nothing".getBytes(UTF_8), new byte[1])))
+            assertThat(writeSurely(cluster.node(leader), put("two"))).startsWith("revision");
+            assertThat(writeSurely(cluster.node(leader), Commands.put("nothing".getBytes(UTF_8), new byte[1])))
                     .startsWith("revision");
 
             assertThat(write(cluster.node(leader), request)).isEqualTo(first);
@@ -169,7 +174,7 @@ class ClusterNodeTest {
                 }
                 Command first = named("put " + i, put("earlier " + i));
                 String answer = write(one, first);
-                String later = write(other, put("later " + i));
+                String later = writeSurely(other, put("later " + i));
 
                 assertThat(write(one, first)).as("repetition %d", i).isEqualTo(answer);
                 assertThat(write(other, first)).as("repetition %d", i).isEqualTo(answer);
@@ -223,9 +228,9 @@ class ClusterNodeTest {
     void whenAllDisksAreFullPutsAreRefusedAndGoOnByThemselves() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String leader = cluster.awaitLeader(null);
-            assertThat(write(cluster.node(leader), put("before"))).startsWith("revision");
+            assertThat(writeSurely(cluster.node(leader), put("before"))).startsWith("revision");
             fillAllDisks(cluster, leader);
-            assertThat(write(cluster.node(leader), Commands.delete(KEY))).startsWith("revision");
+            assertThat(writeSurely(cluster.node(leader), Commands.delete(KEY))).startsWith("revision");
 
             for (String node : InProcessCluster.NAMES) {
                 cluster.setFull(node, false);
@@ -311,7 +316,7 @@ class ClusterNodeTest {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String leader = cluster.awaitLeader(null);
             for (int i = 0; i < 20; i++) {
-                String written = write(cluster.node(leader), put("value " + i));
+                String written = writeSurely(cluster.node(leader), put("value " + i));
                 long revision = Long.parseLong(written.substring("revision ".length()));
                 ServedStore reader = cluster.node(InProcessCluster.NAMES.get(i % 3));
                 CompletableFuture<String> there = new CompletableFuture<>();
@@ -483,7 +488,7 @@ class ClusterNodeTest {
     void aNodeThatIsAddedJoinsAndOthersLearnWhereItIs() throws Exception {
         try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
-            assertThat(write(cluster.node(leader), put("before"))).startsWith("revision");
+            assertThat(writeSurely(cluster.node(leader), put("before"))).startsWith("revision");
             cluster.startStranger("n4");
             InProcessCluster.until("it is refused", () -> {
                 String words = cluster.node("n4").unready();

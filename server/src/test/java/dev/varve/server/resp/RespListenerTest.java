@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.StoppedTime;
 import dev.varve.server.Timeouts;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
@@ -40,11 +41,12 @@ class RespListenerTest {
 
     @BeforeEach
     void start() throws IOException {
-        server = VarveServer.start(ServerOptions.builder(directory.resolve("data"))
-                .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .timeouts(Timeouts.defaults().withIdle(Duration.ofMillis(300)))
-                .build());
+        server = new StoppedTime()
+                .start(ServerOptions.builder(directory.resolve("data"))
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .timeouts(Timeouts.defaults().withIdle(Duration.ofMillis(300)))
+                        .build());
         client = connect();
     }
 
@@ -203,7 +205,7 @@ class RespListenerTest {
         assertThat(client.call("EVAL", release, "1", "lock", "other")).isEqualTo(":0");
         assertThat(client.call("EVAL", renew, "1", "lock", "other", "90000")).isEqualTo(":0");
         assertThat(client.call("EVAL", renew, "1", "lock", "mine", "90000")).isEqualTo(":1");
-        assertThat(client.call("TTL", "lock")).isIn(":89", ":90");
+        assertThat(client.call("TTL", "lock")).isEqualTo(":90");
         String extend = """
                 local token = redis.call('get', KEYS[1])
                 if not token or token ~= ARGV[1] then
@@ -226,7 +228,7 @@ class RespListenerTest {
                 """;
         assertThat(client.call("EVAL", extend, "1", "lock", "mine", "10000", "0"))
                 .isEqualTo(":1");
-        assertThat(client.call("TTL", "lock")).isIn(":99", ":100");
+        assertThat(client.call("TTL", "lock")).isEqualTo(":100");
         String name = client.call("SCRIPT", "LOAD", release).split(" ", -1)[1];
         assertThat(client.call("EVALSHA", name, "1", "lock", "mine")).isEqualTo(":1");
         assertThat(client.call("EXISTS", "lock")).isEqualTo(":0");

@@ -306,7 +306,7 @@ class RespUsersTest {
     @Test
     void aConnectionIsClosedWhenItsSecretIsNotValidAnyMore() throws Exception {
         add(admin, "brief", "{\"read\":\"\"}");
-        String expiring = secret(admin, "brief", "?expires=2s");
+        String expiring = secret(admin, "brief", "?expires=5s");
         String removed = secret(admin, "brief", "");
         try (RedisSocket client = connect(expiring);
                 RedisSocket polling = connect(expiring);

@@ -1,11 +1,11 @@
-package dev.varve.replication.members;
+package dev.varve.testkit;
 
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /** Notices when this whole process stalls, as in a long garbage collection or on an overloaded machine. Thread-safe. */
-final class StallWatch implements AutoCloseable {
+public final class StallWatch implements AutoCloseable {
 
     private static final long TICK_MILLIS = 10;
 
@@ -13,7 +13,8 @@ final class StallWatch implements AutoCloseable {
     private long tickNanos = System.nanoTime();
     private long longestNanos;
 
-    StallWatch() {
+    /** Starts to watch. */
+    public StallWatch() {
         var _ = timer.scheduleWithFixedDelay(this::tick, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
@@ -24,7 +25,7 @@ final class StallWatch implements AutoCloseable {
     }
 
     /** Returns the length of the longest stall so far. */
-    synchronized long longestMillis() {
+    public synchronized long longestMillis() {
         tick();
         return TimeUnit.NANOSECONDS.toMillis(longestNanos);
     }
