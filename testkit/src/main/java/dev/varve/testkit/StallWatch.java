@@ -1,5 +1,6 @@
 package dev.varve.testkit;
 
+import dev.varve.storage.io.Ticker;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -10,7 +11,7 @@ public final class StallWatch implements AutoCloseable {
     private static final long TICK_MILLIS = 10;
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-    private long tickNanos = System.nanoTime();
+    private long tickNanos = Ticker.system().nanos();
     private long longestNanos;
 
     /** Starts to watch. */
@@ -19,7 +20,7 @@ public final class StallWatch implements AutoCloseable {
     }
 
     private synchronized void tick() {
-        long now = System.nanoTime();
+        long now = Ticker.system().nanos();
         longestNanos = Math.max(longestNanos, now - tickNanos);
         tickNanos = now;
     }
