@@ -225,7 +225,7 @@ final class PendingCommand implements WriteCallback {
         return keys;
     }
 
-    /** Returns the event loop for a second quick run, or null. Several keys are read sooner by the pool, in parallel. */
+    /** Returns the event loop for a second quick run, or null. The pool reads several keys sooner, in parallel. */
     @Nullable
     Executor loopForSecondRun() {
         WaitObserver observer = command.observer();

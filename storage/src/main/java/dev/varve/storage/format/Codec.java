@@ -92,8 +92,8 @@ public enum Codec {
     }
 
     /**
-     * Like {@link #compress}, for work that competes with nobody. {@link #LZ4} then takes three times as long. Its result
-     * has the same format, but fewer and longer matches. So it is smaller, and is decompressed sooner.
+     * Like {@link #compress}, for work that competes with nobody. {@link #LZ4} then takes three times as long. Its
+     * result has the same format, but fewer and longer matches. So it is smaller, and is decompressed sooner.
      */
     public int compressThoroughly(byte[] source, int from, int length, byte[] target, int at) {
         return this == LZ4
