@@ -16,7 +16,9 @@ import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
@@ -180,10 +182,20 @@ class LinuxFileTest {
         assumeTheSystemCanReadWithoutKeeping();
         try (LinuxFile file = open(-1)) {
             file.expectSeldomReads();
-            int delivered = resident(file); // A quick disk can deliver a page during the question. That is a read.
+            List<Integer> missed = new ArrayList<>(); // A page that a quick disk delivers during the question is read.
+            for (int page = 0; page < PAGES; page += 4) {
+                if (!file.readResident(target.clear(), (long) page * PAGE)) {
+                    missed.add(page);
+                }
+            }
+            assumeThat(missed).as("pages that the disk did not deliver at once").isNotEmpty();
             forgetIt(); // What was begun to be read for a question is not kept, whoever reads it then.
             readPages(file, 0);
-            assertThat(kept()).isLessThan(delivered + PAGES / 4 / 2);
+            int kept = 0;
+            for (int page : missed) {
+                kept += isKept(page * PAGE) ? 1 : 0;
+            }
+            assertThat(2 * kept).isLessThan(missed.size());
             forgetIt();
             readPages(file, 0);
             assertThat(resident(file)).isGreaterThan(PAGES / 4 / 2);
