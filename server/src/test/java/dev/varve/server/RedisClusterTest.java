@@ -3,7 +3,6 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
-import dev.varve.testkit.StallWatch;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -72,12 +71,9 @@ class RedisClusterTest {
             // Otherwise clients would close the connection and send the command again.
             cluster.stop("b");
             for (int i = 0; i < 3; i++) { // The first one may still find a leader, which then steps down.
-                try (StallWatch stalls = new StallWatch()) {
-                    long begin = System.nanoTime();
-                    assertThat(clients.getLast().call("INCR", "n")).matches("-(LOADING|UNKNOWN) .*");
-                    assertThat(Duration.ofNanos(System.nanoTime() - begin).minusMillis(stalls.longestMillis()))
-                            .isLessThan(Duration.ofSeconds(3));
-                }
+                long begin = System.nanoTime();
+                assertThat(clients.getLast().call("INCR", "n")).matches("-(LOADING|UNKNOWN) .*");
+                assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(3));
             }
             for (RedisSocket client : clients) {
                 client.close();

@@ -10,7 +10,6 @@ import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Durability;
 import dev.varve.storage.io.Ticker;
-import dev.varve.testkit.StallWatch;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
