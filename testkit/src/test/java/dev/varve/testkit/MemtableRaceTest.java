@@ -13,8 +13,13 @@ import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -83,6 +88,45 @@ class MemtableRaceTest {
             done.set(true);
             reader.get();
         }
+    }
+
+    @Test
+    void readersThatLinkBesideTheWriterSeeEachVisibleEntry() throws Exception {
+        try (Arena arena = Arena.ofShared();
+                ExecutorService threads = Executors.newFixedThreadPool(2)) {
+            Memtable memtable = new Memtable(arena.allocate(64L << 20, 8), KeyDigests.PLAIN);
+            add(memtable, scattered(0), 0);
+            AtomicInteger visible = new AtomicInteger();
+            Runnable reading = () -> {
+                IndexCursor cursor = memtable.cursor();
+                for (int last = 0; last < ENTRIES; last = visible.get()) {
+                    assertThat(seek(cursor, scattered(last))).isTrue();
+                    assertThat(cursor.revision()).isEqualTo(last);
+                }
+            };
+            List<Future<?>> readers = List.of(threads.submit(reading), threads.submit(reading));
+            try {
+                for (int i = 1; i < ENTRIES; i++) {
+                    add(memtable, scattered(i), i);
+                    if (i == ENTRIES / 4) {
+                        memtable.keepOrdered();
+                    }
+                    if (i % 7 == 0) {
+                        memtable.endBatch();
+                        visible.set(i);
+                    }
+                }
+            } finally {
+                visible.set(ENTRIES);
+            }
+            for (Future<?> reader : readers) {
+                reader.get();
+            }
+        }
+    }
+
+    private static byte[] scattered(int number) {
+        return IndexKey.of(0, ByteBuffer.allocate(4).putInt(number * 0x9E3779B9).array());
     }
 
     private static boolean seek(IndexCursor cursor, byte[] start) {

@@ -107,7 +107,6 @@ public final class StateMachine implements Closeable {
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
         MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
-        applier.beginReplay();
         this.log = directory.openLog(
                 segments,
                 options,
@@ -123,7 +122,6 @@ public final class StateMachine implements Closeable {
         this.holds = new Holds(log, environment.ticker());
         this.quiet = new Quiet(environment.ticker(), () -> listener.load() + visible.readLoad(), holds::keepFiles);
         try {
-            applier.endReplay();
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {
                 LogEntry first = StateOpening.firstEntry(
                         found.identity().nodeId(), log.clock().micros());

@@ -119,11 +119,6 @@ public final class FrameCursor {
         return file == null ? "a log entry" : file.toString();
     }
 
-    /** True if no other frame follows. */
-    public boolean isLast() {
-        return next == payload.limit();
-    }
-
     /** Offset of the frame in the payload. */
     public int offset() {
         return at;

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * above it. A tombstone stands for an absent key.
  *
  * <ul>
- * <li>Only reads add keys, and only if nothing has been applied after the revision that they have read.
+ * <li>Only reads add keys, and only if no write has been reported after the revision that they have read.
  * <li>A write updates the record of its key before it becomes visible. Keys that were never read cost it one
  * look at a bucket.
  * <li>A reader takes its revision first, and ignores a record with a newer one.
@@ -54,9 +54,9 @@ public final class KeyCache {
     private final BlockCache.Borrower borrower = this::evicted;
 
     /** Guarded by {@link #blocks}. */
-    private final byte[] evictedKey = new byte[KeyRecord.KEY_BYTES_MAX];
+    private final byte[] lockedKey = new byte[KeyRecord.KEY_BYTES_MAX];
 
-    /** The first revision of the last log entry whose application has started. */
+    /** The revision of the last change whose report has started. */
     private volatile long written;
 
     /** False until the first key is offered, and again after {@link #clear}. */
@@ -327,7 +327,7 @@ public final class KeyCache {
         long end = place + PAGE_BYTES;
         ByteBuffer page = page(place);
         for (; place < end && KeyRecord.size(page, offset(place)) > 0; place += KeyRecord.size(page, offset(place))) {
-            long hash = BloomFilter.hash(evictedKey, KeyRecord.copyKey(page, offset(place), evictedKey));
+            long hash = BloomFilter.hash(lockedKey, KeyRecord.copyKey(page, offset(place), lockedKey));
             long bucket = buckets.bucket(hash);
             long slot = buckets.find(bucket, hash);
             if (slot != KeyBuckets.NONE && KeyBuckets.place(buckets.get(slot)) == place) {
@@ -347,50 +347,50 @@ public final class KeyCache {
 
     // ---------------------------------------------------------------------------------------------------- writing
 
-    /** Must precede the first change of a log entry. Readers of earlier revisions then add no keys. */
-    public void beginWrites(long firstRevision) {
-        written = firstRevision;
+    /** Must precede the report of changes up to this revision. Readers of earlier revisions then add no keys. */
+    void beginWrites(long revision) {
+        written = revision;
     }
 
-    /** False if a change of this key need not be reported to {@link #update}. */
-    public boolean mayHold(byte[] indexKey, int keyLength) {
-        if (!used) {
-            return false;
-        }
-        long hash = BloomFilter.hash(indexKey, keyLength);
+    /** False if no change need be reported to {@link #update}. */
+    boolean isUsed() {
+        return used;
+    }
+
+    /** False if a change of the key with this hash need not be reported to {@link #update}. */
+    boolean mayHold(long hash) {
         long bucket = buckets.bucket(hash);
         return (buckets.sequence(bucket) & 1) != 0 || buckets.find(bucket, hash) != KeyBuckets.NONE;
     }
 
     /**
-     * Reports a change before it becomes visible.
+     * Reports a change before it becomes visible. The caller holds the monitor of the block cache.
      *
-     * @param value a buffer that has the value at {@code valueOffset}
-     * @param version number of a version whose memtable has the entry
+     * @param version number of a version whose memtable has the node
      */
-    public void update(
-            byte[] indexKey, int keyLength, IndexEntry entry, ByteBuffer value, int valueOffset, long version) {
-        long hash = BloomFilter.hash(indexKey, keyLength);
+    void update(Nodes nodes, int node, long hash, long version) {
         long bucket = buckets.bucket(hash);
-        synchronized (blocks) {
-            long slot = buckets.find(bucket, hash);
-            if (slot == KeyBuckets.NONE) {
-                return;
-            }
-            long place = KeyBuckets.place(buckets.get(slot));
-            ByteBuffer page = page(place);
-            buckets.beginChange(bucket);
-            if (KeyRecord.hasKey(page, offset(place), indexKey, keyLength)) {
-                KeyRecord.set(page, offset(place), entry, value, valueOffset, entry.revision(), version);
-            } else {
-                buckets.free(slot);
-            }
-            buckets.endChange(bucket);
+        long slot = buckets.find(bucket, hash);
+        if (slot == KeyBuckets.NONE) {
+            return;
         }
+        long place = KeyBuckets.place(buckets.get(slot));
+        ByteBuffer page = page(place);
+        nodes.copyKey(node, lockedKey);
+        buckets.beginChange(bucket);
+        if (KeyRecord.hasKey(page, offset(place), lockedKey, nodes.keyLength(node))) {
+            IndexEntry entry = nodes.entry(node, false);
+            KeyRecord.set(
+                    page, offset(place), entry, nodes.buffer(), nodes.valueOffset(node), entry.revision(), version);
+        } else {
+            buckets.free(slot);
+        }
+        buckets.endChange(bucket);
     }
 
     /** Reports a range delete before it becomes visible: index keys within one keyspace, {@code end} exclusive. */
     public void deleteRange(byte[] start, byte[] end, long revision) {
+        beginWrites(revision);
         floors.raise(start, end, revision);
     }
 }

@@ -5,73 +5,39 @@ import dev.varve.storage.io.LazyMemory;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The newest entries of the index, sorted: a skip list (Pugh, "Skip lists: a probabilistic alternative to balanced
- * trees", 1990) in one piece of memory outside the heap.
+ * The newest entries of the index: {@link Nodes} in one piece of memory outside the heap. A hash table finds single
+ * keys, and a {@link SkipList} gives their order.
  *
- * <p>Nodes are never removed or moved, so readers need no lock. The address of a node is the offset of its first field
- * in units of 8 bytes. Its links precede that field: the link of level n is at {@code -8 * (n + 1)}.
+ * <p><b>Hash table.</b> A bucket is one word. It has the newest node of its keys, which leads to the earlier ones, and
+ * a filter with three bits for each key. So a key that the memtable does not have mostly costs one cache miss.
  *
- * <pre>
- *  0  u64  first eight bytes of the index key, big-endian
- *  8  i64  revision
- * 16  u32  length of the index key
- * 20  u32  length of the value
- * 24  u64  position of the frame in the log
- * 32  u32  plain checksum of the frame
- * 36  u8   kind
- * 37  u8   how many links there are
- * 38  u8   flags: 2 if the key has a deadline, 16 if the value has attributes; 1 byte not used
- * 40       index key, inline value, u64 deadline if flag 2
- * </pre>
+ * <p><b>Order.</b> Sorting many nodes costs much less than searching the place of each. So new nodes are linked only
+ * when a cursor needs them, which is often that of the flush. While clients use the order, the thread that adds links
+ * its nodes {@linkplain #endBatch by itself}, so that they need not wait.
  *
- * <p><b>Links.</b> Cache misses dominate the cost of a search. So a link holds, besides the next node (27 bits), a
- * digest of that node's key (37 bits with a sign, see {@link KeyDigests}). Mostly the digest alone decides. Then the
- * search reads only the links of the nodes that it passes, and nothing of the others. A digest skips what the keys have
- * in common, since that distinguishes nothing.
- *
- * <p><b>Filter.</b> In a store with tables, most lookups ask the memtable for a key that it does not have. A filter
- * recognizes most of them: four bits in one word, with one word for every 512 bytes of memory. So a lookup costs one
- * cache miss instead of ten.
- *
- * <p>Thread safety: one thread adds, any number of threads read. Links are published with release and read with acquire
- * semantics, from the lowest level up. Readers may meet entries of writes that are not yet visible, and ignore them by
- * revision.
+ * <p>Thread safety: one thread adds, any number of threads read. Readers may meet entries of writes that are not yet
+ * visible, and ignore them by revision.
  */
 public final class Memtable {
+    /**
+     * A batch leaves fewer nodes unlinked, which bounds the time that a reader spends on them. The order counts as
+     * unused when so many entries were added after its last use.
+     */
+    static final int UNLINKED_MAX = 1 << 17;
 
-    /** The largest number of {@linkplain #expect expected} keys. */
-    public static final int EXPECTED_MAX = 32;
+    /** A use of the order is noted only after so many more entries, since readers would contend for the field. */
+    private static final int NOTED_ENTRIES = 1 << 10;
 
-    static final int MAX_HEIGHT = 12;
-    static final int REVISION = 8;
-    static final int KEY_LENGTH = 16;
-    private static final int VALUE_LENGTH = 20;
-    private static final int POSITION = 24;
-    private static final int CHECKSUM = 32;
-    private static final int KIND = 36;
-    private static final int HEIGHT = 37;
-    private static final int FLAGS = 38;
-    static final int KEY = 40;
+    /** Bytes of memory for each bucket. */
+    private static final int BUCKET_BYTES = 512;
 
-    /** Number of bits of a link that address the next node; address 0 means none. */
-    static final int NODE_BITS = 27;
-
-    static final int NODE_MASK = (1 << NODE_BITS) - 1;
-
-    private static final int UNLINKED_AT_FIRST = 1 << 10;
-
-    /** Bytes of memory for each word of the filter. */
-    private static final int FILTERED_BYTES = 512;
-
-    /** The node before the first entry. It has links only. */
-    static final int HEAD = MAX_HEIGHT;
+    /** After so many nodes of a bucket, a lookup uses the skip list. Such a bucket has many versions of a key. */
+    private static final int BUCKET_NODES_MAX = 128;
 
     /** Upper limit of range tombstones. Adding one copies all of them. */
     private static final int MAX_RANGE_TOMBSTONES = 8192;
@@ -80,33 +46,14 @@ public final class Memtable {
     private static final int RANGE_TOMBSTONES_DIVISOR = 4;
 
     private final MemorySegment memory;
-
-    /**
-     * The same memory. A buffer is several times faster than a segment until the JVM has optimized the code, and that
-     * takes less time, too.
-     */
-    private final ByteBuffer buffer;
-
+    private final Nodes nodes;
     private final KeyDigests digests;
-    private final int[] path = new int[MAX_HEIGHT];
+    private final SkipList list;
 
-    private final FetchedPaths fetched;
+    /** The filter is in the upper half of a bucket, and the node in the lower one. */
+    private final long[] buckets;
 
-    /** The number of levels that have nodes; at least 1. */
-    private int levels = 1;
-
-    /** Updated before a write becomes visible, so that every reader that may see the entry sees its bits. */
-    private final long[] filter;
-
-    /**
-     * Links to the nodes that {@link #linkAll} will insert, in the order of their addition; null if nodes are inserted
-     * at once.
-     */
-    private long @Nullable [] unlinked;
-
-    private int unlinkedCount;
-
-    private long used;
+    private long used = 8L * Nodes.HEAD + Nodes.FIELD_BYTES;
     private long seed = 0x9E3779B97F4A7C15L;
     private int count;
     private int rowCount;
@@ -118,6 +65,12 @@ public final class Memtable {
     private final AtomicInteger rows = new AtomicInteger();
 
     private final AtomicLong usedBytes = new AtomicLong();
+    /** The number of entries up to which each batch is linked at its end. */
+    private volatile int orderedUntil;
+
+    /** True if the last batch was linked at its end. Readers then need no other nodes. */
+    private volatile boolean ordered;
+
     private volatile RangeTombstones rangeTombstones = RangeTombstones.NONE;
     private long rangeKeyBytes;
     private volatile boolean slow;
@@ -127,59 +80,45 @@ public final class Memtable {
      *
      * @param memory 4 KiB to 1 GiB, aligned to 8 bytes; reserved for this memtable as long as it or a reader of it is
      *     in use
-     * @param digests digests for the expected keys, such as those of {@link MemtableSurvey#usualDigests}. They make
-     *     lookups of such keys fast; any key may be added
+     * @param digests digests for the expected keys. They make
+     *     searches for such keys fast; any key may be added
      */
     public Memtable(MemorySegment memory, KeyDigests digests) {
-        if (memory.byteSize() > 8L << NODE_BITS) {
+        if (memory.byteSize() > 8L << Nodes.ADDRESS_BITS) {
             throw new IllegalArgumentException("a memtable cannot address " + memory.byteSize() + " bytes");
         }
         this.memory = memory;
-        this.buffer = memory.asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+        this.nodes = new Nodes(memory);
         this.digests = digests;
-        this.fetched = new FetchedPaths(buffer);
-        this.filter = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / FILTERED_BYTES))];
-        long head = HEAD * 8L;
-        for (int level = 0; level < MAX_HEIGHT; level++) {
-            buffer.putLong(linkAt(HEAD, level), 0L);
-        }
-        used = head + KEY;
+        this.list = new SkipList(nodes, digests);
+        this.buckets = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / BUCKET_BYTES))];
+    }
+
+    /** Creates the next memtable, which expects keys and readers like those of this one. */
+    public Memtable successor(MemorySegment nextMemory) {
+        Memtable next = new Memtable(nextMemory, MemtableSurvey.usualDigests(this));
+        next.orderedUntil = Math.max(0, orderedUntil - entries());
+        return next;
     }
 
     /**
-     * Returns the pages behind the last entry to the system. They are in use if an earlier memtable had this memory.
-     * Only the thread that adds may call this.
+     * Returns the unused pages to the system. They are in use if an earlier memtable had this memory. Only the thread
+     * that adds may call this.
      */
     public void discardUnused() {
-        LazyMemory.discardFrom(memory, used);
+        LazyMemory.discardFrom(memory.asSlice(0, nodes.arrivalsOffset(count)), used);
     }
 
     /** An upper limit of the memory that one entry takes. */
     public static int bytesFor(int keyLength, int inlineBytes) {
-        return 8 * (HEAD + 1 + MAX_HEIGHT) + 2 * KEY + keyLength + inlineBytes + Long.BYTES;
+        return 8 * (Nodes.HEAD + 4 + Nodes.MAX_HEIGHT) + 2 * Nodes.FIELD_BYTES + keyLength + inlineBytes;
     }
 
-    static int linkAt(int node, int level) {
-        return 8 * (node - level - 1);
-    }
+    // ---- Adding ----
 
     /**
-     * Announces a key that will be added soon, for {@link #fetch}.
-     *
-     * @param number index of the key: 0 to {@link #EXPECTED_MAX} - 1
-     */
-    public void expect(int number, byte[] indexKey, int keyLength) {
-        fetched.expect(number, digests.of(indexKey, keyLength));
-    }
-
-    /** Searches the places of the first expected keys. Keys that are then added in this order start from there. */
-    public void fetch(int count) {
-        fetched.fetch(count, levels);
-    }
-
-    /**
-     * Adds an entry. If there is an entry with this key and revision, the new one precedes it in index order, and so
-     * replaces it for readers.
+     * Adds an entry. No entry of the key may have a higher revision. If one has this revision, the new one precedes it
+     * in index order, and so replaces it for readers.
      *
      * @param indexKey key of the entry, from index 0 to {@code keyLength}
      * @param value a buffer with the value, or null if the memtable need not hold the value
@@ -199,88 +138,49 @@ public final class Memtable {
             int valueOffset,
             long deadlineMicros,
             boolean attributes) {
-        int inline = value == null ? 0 : valueLength;
         int height = randomHeight();
         long at = ((used + 7) & ~7L) + 8L * height;
         int flags = Frames.withDeadline(attributes ? Frames.ATTRIBUTES : 0, deadlineMicros);
-        long size = KEY + (long) keyLength + inline + Frames.extraBytes(flags);
-        if (at + size > memory.byteSize()) {
+        long end = at + Nodes.FIELD_BYTES + keyLength + (value == null ? 0 : valueLength) + Frames.extraBytes(flags);
+        if (end > nodes.arrivalsOffset(count + 1)) {
             return false;
         }
-        long head = IndexKey.head(indexKey, keyLength);
-        int offset = (int) at;
-        buffer.putLong(offset, head)
-                .putLong(offset + REVISION, revision)
-                .putLong(offset + KEY_LENGTH, keyLength | (long) valueLength << 32)
-                .putLong(offset + POSITION, position)
-                .putLong(
-                        offset + CHECKSUM,
-                        (checksum & 0xffffffffL) | (kind & 0xffL) << 32 | (long) height << 40 | (long) flags << 48)
-                .put(offset + KEY, indexKey, 0, keyLength);
-        if (inline > 0 && value != null) {
-            ByteBuffer source = value.limit() >= valueOffset + inline
-                    ? value
-                    : value.duplicate().clear();
-            buffer.put(offset + KEY + keyLength, source, valueOffset, inline);
-        }
-        if (deadlineMicros != 0) {
-            buffer.putLong(offset + KEY + keyLength + inline, deadlineMicros);
-        }
-        used = at + size;
-        usedBytes.setRelease(used);
+        int node = (int) (at >>> 3);
         long hash = BloomFilter.hash(indexKey, keyLength);
-        filter[word(hash)] |= bits(hash);
-        long link = digests.of(indexKey, keyLength) << NODE_BITS | at >>> 3;
-        if (unlinked == null) {
-            findPath(link >> NODE_BITS, head, indexKey, keyLength, revision, height);
-            link(link, height);
-        } else {
-            unlinked = unlinkedCount < unlinked.length ? unlinked : Arrays.copyOf(unlinked, 2 * unlinkedCount);
-            unlinked[unlinkedCount++] = link;
-        }
+        long bucket = buckets[bucket(hash)];
+        nodes.setContents(node, indexKey, keyLength, valueLength, value, valueOffset, deadlineMicros);
+        nodes.setFields(node, height, kind, revision, position, checksum, flags, (int) bucket);
+        nodes.setArrival(count, digests.of(indexKey, keyLength) << Nodes.ADDRESS_BITS | node);
+        used = end;
+        entries.setRelease(++count);
+        usedBytes.setRelease(used + (long) Long.BYTES * count);
         if (IndexKey.isRow(indexKey, keyLength)) {
             rows.setRelease(++rowCount);
         }
+        VarHandle.releaseFence();
+        buckets[bucket(hash)] = (bucket & -1L << Integer.SIZE) | bits(hash) | node;
         return true;
     }
 
     /**
-     * Delays the insertion of the entries that are added from now on until {@link #linkAll}. Nobody may read before
-     * that method has returned. Sorting many entries is faster than searching the place of each.
-     *
-     * @throws IllegalStateException if the memtable has entries
+     * Ends a batch of entries, before they become visible. After the first call, cursors may miss the entries of a
+     * batch that has not ended.
      */
-    public void linkLater() {
-        if (count + unlinkedCount > 0) {
-            throw new IllegalStateException("the memtable already has " + (count + unlinkedCount) + " entries");
+    public void endBatch() {
+        boolean wanted = count < orderedUntil;
+        if (wanted || count - list.linked() >= UNLINKED_MAX) {
+            list.link(count);
         }
-        unlinked = new long[UNLINKED_AT_FIRST];
+        if (ordered != wanted) {
+            ordered = wanted;
+        }
     }
 
-    /** Inserts all delayed entries. Later entries are inserted when they are added. */
-    public void linkAll() {
-        long[] links = unlinked;
-        if (links == null) {
-            return;
-        }
-        new NodeSorter(buffer).sort(links, unlinkedCount);
-        Arrays.fill(path, HEAD);
-        for (int i = 0; i < unlinkedCount; i++) {
-            int node = (int) links[i] & NODE_MASK;
-            int height = buffer.get(8 * node + HEIGHT);
-            levels = Math.max(levels, height);
-            for (int level = height - 1; level >= 0; level--) {
-                buffer.putLong(linkAt(path[level], level), links[i]);
-                path[level] = node;
-            }
-        }
-        for (int level = 0; level < MAX_HEIGHT; level++) {
-            buffer.putLong(linkAt(path[level], level), 0L);
-        }
-        count = unlinkedCount;
-        entries.setRelease(count);
-        unlinked = null;
-        unlinkedCount = 0;
+    private int randomHeight() {
+        seed ^= seed << 13;
+        seed ^= seed >>> 7;
+        seed ^= seed << 17;
+        return Math.min(Nodes.MAX_HEIGHT, 1 + Long.numberOfTrailingZeros(seed | (1L << 40)) / 2);
     }
 
     /**
@@ -307,158 +207,22 @@ public final class Memtable {
         return rangeTombstones;
     }
 
-    /** Inserts a node after {@link #path}. */
-    private void link(long link, int height) {
-        int node = (int) link & NODE_MASK;
-        for (int level = 0; level < height; level++) {
-            buffer.putLong(linkAt(node, level), link(path[level], level));
-        }
-        for (int level = 0; level < height; level++) {
-            VarHandle.releaseFence();
-            buffer.putLong(linkAt(path[level], level), link);
-        }
-        levels = Math.max(levels, height);
-        entries.setRelease(++count);
-    }
+    // ---- Reading ----
 
-    private int randomHeight() {
-        seed ^= seed << 13;
-        seed ^= seed >>> 7;
-        seed ^= seed << 17;
-        return Math.min(MAX_HEIGHT, 1 + Long.numberOfTrailingZeros(seed | (1L << 40)) / 2);
-    }
-
-    private long link(int node, int level) {
-        long link = buffer.getLong(linkAt(node, level)); // HotSpot accesses an aligned long in one piece.
-        VarHandle.acquireFence();
-        return link;
-    }
-
-    /** The next node at a level, or 0. */
-    int next(int node, int level) {
-        return (int) link(node, level) & NODE_MASK;
-    }
-
-    /** Fills {@link #path} with the last node before the given place, at least on the levels below a height. */
-    private void findPath(long digest, long head, byte[] indexKey, int keyLength, long revision, int height) {
-        int number = fetched.next(digest);
-        int found = 0;
-        for (; number >= 0 && found < height; found++) {
-            path[found] = fetched.node(number, found);
-            if (isBelow(link(path[found], found), digest, head, indexKey, keyLength, revision)) {
-                break;
-            }
-        }
-        if (found == height) {
-            return;
-        }
-        // Nodes were added since the fetch, or have an equal digest. Each level starts where the fetch stopped, until
-        // the search moves on from there.
-        int node = HEAD;
-        for (int level = Math.max(levels, height) - 1; level >= 0; level--) {
-            node = number < 0 ? node : fetched.node(number, level);
-            long link = link(node, level);
-            while (isBelow(link, digest, head, indexKey, keyLength, revision)) {
-                node = (int) link & NODE_MASK;
-                link = link(node, level);
-                number = -1;
-            }
-            path[level] = node;
-        }
-    }
-
-    /** The last node before (key, revision), or the head. */
-    int findLess(byte[] indexKey, int keyLength, long revision) {
-        long head = IndexKey.head(indexKey, keyLength);
-        long digest = digests.of(indexKey, keyLength);
-        int node = HEAD;
-        for (int level = MAX_HEIGHT - 1; level >= 0; level--) {
-            long link = link(node, level);
-            while (isBelow(link, digest, head, indexKey, keyLength, revision)) {
-                node = (int) link & NODE_MASK;
-                link = link(node, level);
-            }
-        }
-        return node;
-    }
-
-    /**
-     * The first node at or after (key, revision), or 0. This is the node that was compared. Reading the link of its
-     * predecessor again could return a node that was added meanwhile and precedes (key, revision).
-     */
-    int findCeiling(byte[] indexKey, int keyLength, long revision) {
-        long head = IndexKey.head(indexKey, keyLength);
-        long digest = digests.of(indexKey, keyLength);
-        int node = HEAD;
-        long link = 0;
-        for (int level = MAX_HEIGHT - 1; level >= 0; level--) {
-            link = link(node, level);
-            while (isBelow(link, digest, head, indexKey, keyLength, revision)) {
-                node = (int) link & NODE_MASK;
-                link = link(node, level);
-            }
-        }
-        return (int) link & NODE_MASK;
-    }
-
-    /** The last node, or the head. */
-    int findLast() {
-        int node = HEAD;
-        for (int level = MAX_HEIGHT - 1; level >= 0; level--) {
-            for (int next = next(node, level); next != 0; next = next(node, level)) {
-                node = next;
-            }
-        }
-        return node;
-    }
-
-    /** True if a link leads to a node before (key, revision) in index order. */
-    private boolean isBelow(long link, long digest, long head, byte[] indexKey, int keyLength, long revision) {
-        if (link == 0) {
-            return false;
-        }
-        long theirs = link >> NODE_BITS;
-        return theirs == digest
-                ? compare((int) link & NODE_MASK, head, indexKey, keyLength, revision) < 0
-                : theirs < digest;
-    }
-
-    /** Compares a node with (key, revision) in index order. */
-    private int compare(int node, long head, byte[] indexKey, int keyLength, long revision) {
-        int at = 8 * node;
-        int byHead = Long.compareUnsigned(buffer.getLong(at), head);
-        if (byHead != 0) {
-            return byHead;
-        }
-        int byKey = compareKeys(at, indexKey, keyLength);
-        return byKey != 0 ? byKey : Long.compare(revision, buffer.getLong(at + REVISION));
-    }
-
-    private int compareKeys(int at, byte[] indexKey, int keyLength) {
-        int length = buffer.getInt(at + KEY_LENGTH);
-        int bytes = at + KEY;
-        int common = Math.min(length, keyLength);
-        for (int i = Math.min(8, common); i < common; i++) {
-            int difference = Byte.compareUnsigned(buffer.get(bytes + i), indexKey[i]);
-            if (difference != 0) {
-                return difference;
-            }
-        }
-        return Integer.compare(length, keyLength);
-    }
-
-    private int word(long hash) {
-        return (int) (hash >>> 32) & (filter.length - 1);
+    private int bucket(long hash) {
+        return (int) (hash >>> 32) & (buckets.length - 1);
     }
 
     private static long bits(long hash) {
-        return 1L << hash | 1L << (hash >>> 6) | 1L << (hash >>> 12) | 1L << (hash >>> 18);
+        return 1L << (hash | 32) | 1L << (hash >>> 6 | 32) | 1L << (hash >>> 12 | 32);
     }
 
-    /** False if the memtable has no key with this hash. */
-    boolean mayContain(long hash) {
+    /** The newest node that may have a key with this hash; 0 if there is none. */
+    int candidate(long hash) {
+        long bucket = buckets[bucket(hash)]; // HotSpot accesses a long in one piece.
+        VarHandle.acquireFence();
         long bits = bits(hash);
-        return (filter[word(hash)] & bits) == bits;
+        return (bucket & bits) == bits ? (int) bucket : 0;
     }
 
     /** The newest entry of a key whose revision is at most {@code maxRevision}, or null. */
@@ -472,67 +236,44 @@ public final class Memtable {
      * @param hash {@link BloomFilter#hash} of the index key
      */
     public @Nullable IndexEntry get(byte[] indexKey, long hash, long maxRevision) {
-        if (!mayContain(hash)) {
-            return null;
+        int node = candidate(hash);
+        for (int passed = 0; node != 0; node = nodes.previous(node)) {
+            if (nodes.revision(node) <= maxRevision && nodes.compareKey(node, indexKey, indexKey.length) == 0) {
+                return nodes.entry(node, true);
+            } else if (++passed == BUCKET_NODES_MAX) {
+                return search(indexKey, maxRevision);
+            }
         }
-        int node = findCeiling(indexKey, indexKey.length, maxRevision);
-        if (node == 0) {
-            return null;
+        return null;
+    }
+
+    private @Nullable IndexEntry search(byte[] indexKey, long maxRevision) {
+        int node = order().findCeiling(indexKey, indexKey.length, maxRevision);
+        keepOrdered();
+        return node != 0 && nodes.compareKey(node, indexKey, indexKey.length) == 0 ? nodes.entry(node, true) : null;
+    }
+
+    /** The skip list, with all entries that were visible before this call. */
+    SkipList order() {
+        if (!ordered) {
+            list.link(entries());
         }
-        int at = 8 * node;
-        if (buffer.getLong(at) != IndexKey.head(indexKey, indexKey.length)
-                || compareKeys(at, indexKey, indexKey.length) != 0) {
-            return null;
+        return list;
+    }
+
+    /**
+     * Has the next batches linked at their end, since a client uses the order. Called after that use, so that the
+     * thread that adds does not wait for all earlier nodes.
+     */
+    public void keepOrdered() {
+        int until = entries() + UNLINKED_MAX;
+        if (until - orderedUntil >= NOTED_ENTRIES) {
+            orderedUntil = until;
         }
-        return entryAt(at);
     }
 
-    /** The next node, or 0. */
-    int next(int node) {
-        return next(node, 0);
-    }
-
-    int keyLength(int node) {
-        return buffer.getInt(8 * node + KEY_LENGTH);
-    }
-
-    /** Copies a node's key to the start of an array that is large enough. */
-    void copyKey(int node, byte[] target) {
-        buffer.get(8 * node + KEY, target, 0, keyLength(node));
-    }
-
-    int valueLength(int node) {
-        return buffer.getInt(8 * node + VALUE_LENGTH);
-    }
-
-    long revision(int node) {
-        return buffer.getLong(8 * node + REVISION);
-    }
-
-    IndexEntry entry(int node) {
-        return entryAt(8 * node);
-    }
-
-    private IndexEntry entryAt(int at) {
-        byte kind = buffer.get(at + KIND);
-        int valueLength = buffer.getInt(at + VALUE_LENGTH);
-        int end = at + KEY + buffer.getInt(at + KEY_LENGTH);
-        int flags = buffer.get(at + FLAGS);
-        byte[] value = null;
-        if (kind == EntryKind.INLINE) {
-            value = new byte[valueLength];
-            buffer.get(end, value, 0, valueLength);
-            end += valueLength;
-        }
-        return new IndexEntry(
-                kind,
-                buffer.getLong(at + REVISION),
-                buffer.getLong(at + POSITION),
-                valueLength,
-                buffer.getInt(at + CHECKSUM),
-                value,
-                (flags & Frames.EXPIRES) == 0 ? 0 : buffer.getLong(end),
-                (flags & Frames.ATTRIBUTES) != 0);
+    Nodes nodes() {
+        return nodes;
     }
 
     /** Notes that a cursor had to pass many deleted entries, which a flush could replace by a range tombstone. */
@@ -570,7 +311,7 @@ public final class Memtable {
         return memory;
     }
 
-    /** A cursor over the entries. It may or may not see entries that are added later. */
+    /** A cursor over the entries. It may or may not see entries that are added after a seek. */
     public IndexCursor cursor() {
         return new MemtableCursor(this);
     }

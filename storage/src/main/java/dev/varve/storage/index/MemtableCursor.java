@@ -6,53 +6,58 @@ import org.jspecify.annotations.Nullable;
 final class MemtableCursor implements IndexCursor {
 
     private final Memtable memtable;
+    private final Nodes nodes;
+    private final SkipList list;
     private int node;
     private byte[] key = new byte[64];
     private int keyLength;
 
     MemtableCursor(Memtable memtable) {
         this.memtable = memtable;
+        this.nodes = memtable.nodes();
+        this.list = memtable.order();
     }
 
     @Override
     public boolean seek(byte @Nullable [] indexKey) {
+        memtable.order();
         return at(
                 indexKey == null
-                        ? memtable.next(Memtable.HEAD)
-                        : memtable.findCeiling(indexKey, indexKey.length, Long.MAX_VALUE));
+                        ? list.next(Nodes.HEAD, 0)
+                        : list.findCeiling(indexKey, indexKey.length, Long.MAX_VALUE));
     }
 
     @Override
     public boolean seekBefore(byte @Nullable [] indexKey) {
-        return at(
-                indexKey == null ? memtable.findLast() : memtable.findLess(indexKey, indexKey.length, Long.MAX_VALUE));
+        memtable.order();
+        return at(indexKey == null ? list.findLast() : list.findLess(indexKey, indexKey.length, Long.MAX_VALUE));
     }
 
     @Override
     public boolean next() {
-        return at(memtable.next(node));
+        return at(list.next(node, 0));
     }
 
     @Override
     public boolean previous() {
-        int before = memtable.findLess(key, keyLength, revision());
-        for (int next = memtable.next(before); next != node; next = memtable.next(before)) {
+        int before = list.findLess(key, keyLength, revision());
+        for (int next = list.next(before, 0); next != node; next = list.next(before, 0)) {
             before = next; // It has the same key and revision, and was added later.
         }
         return at(before);
     }
 
     private boolean at(int newNode) {
-        if (newNode == 0 || newNode == Memtable.HEAD) {
+        if (newNode == 0 || newNode == Nodes.HEAD) {
             node = 0;
             return false;
         }
         node = newNode;
-        keyLength = memtable.keyLength(node);
+        keyLength = nodes.keyLength(node);
         if (keyLength > key.length) {
             key = new byte[Math.max(keyLength, 2 * key.length)];
         }
-        memtable.copyKey(node, key);
+        nodes.copyKey(node, key);
         return true;
     }
 
@@ -68,16 +73,11 @@ final class MemtableCursor implements IndexCursor {
 
     @Override
     public long revision() {
-        return memtable.revision(node);
-    }
-
-    /** Length of the value; 0 for a tombstone. */
-    int valueLength() {
-        return memtable.valueLength(node);
+        return nodes.revision(node);
     }
 
     @Override
     public IndexEntry entry() {
-        return memtable.entry(node);
+        return nodes.entry(node, true);
     }
 }

@@ -4,15 +4,16 @@ import dev.varve.storage.format.Frames;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.SplittableRandom;
 
 /** Samples and sums over the entries of a memtable, which help to decide about flushes, merges and later digests. */
 public final class MemtableSurvey {
 
-    /** The smallest number of keys from which {@link #usualDigests} derives digests. */
+    /** The smallest number of entries from which {@link #usualDigests} derives digests. */
     private static final int USUAL_KEYS_MIN = 16;
 
-    /** It takes so many keys if there are enough, and up to about four times as many. */
-    private static final int USUAL_KEYS = 64;
+    /** It takes so many entries if there are enough. */
+    private static final int USUAL_KEYS = 128;
 
     private MemtableSurvey() {}
 
@@ -31,7 +32,7 @@ public final class MemtableSurvey {
      * @return up to about four times that number; all keys if there are fewer
      */
     public static Sample sample(Memtable memtable, int atLeast) {
-        for (int level = Memtable.MAX_HEIGHT - 1; level > 0; level--) {
+        for (int level = Nodes.MAX_HEIGHT - 1; level > 0; level--) {
             List<byte[]> keys = newestAt(memtable, level);
             if (keys.size() >= atLeast) {
                 return new Sample(keys, 1 << (2 * level));
@@ -44,11 +45,11 @@ public final class MemtableSurvey {
     private static List<byte[]> newestAt(Memtable memtable, int level) {
         List<byte[]> keys = new ArrayList<>();
         byte[] last = new byte[0];
-        for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
-            byte[] key = new byte[memtable.keyLength(node)];
-            memtable.copyKey(node, key);
+        SkipList list = memtable.order();
+        for (int node = list.next(Nodes.HEAD, level); node != 0; node = list.next(node, level)) {
+            byte[] key = memtable.nodes().key(node);
             if (!Arrays.equals(last, key)
-                    && (level == 0 || memtable.findCeiling(key, key.length, Long.MAX_VALUE) == node)) {
+                    && (level == 0 || list.findCeiling(key, key.length, Long.MAX_VALUE) == node)) {
                 keys.add(key);
             }
             last = key;
@@ -63,48 +64,33 @@ public final class MemtableSurvey {
     public static long overwrittenBytes(Memtable memtable) {
         RangeTombstones ranges = memtable.rangeTombstones();
         long bytes = 0;
-        byte[] last = new byte[0];
-        int lastLength = -1;
-        MemtableCursor cursor = new MemtableCursor(memtable);
-        for (boolean found = cursor.seek(null); found; found = cursor.next()) {
-            byte[] key = cursor.keyBytes();
-            int length = cursor.keyLength();
-            boolean newest = !Arrays.equals(last, 0, Math.max(0, lastLength), key, 0, length);
-            if (newest) {
-                last = last.length < length ? new byte[2 * length] : last;
-                System.arraycopy(key, 0, last, 0, length);
-                lastLength = length;
+        byte[] last = null;
+        Nodes nodes = memtable.nodes();
+        SkipList list = memtable.order();
+        for (int node = list.next(Nodes.HEAD, 0); node != 0; node = list.next(node, 0)) {
+            byte[] key = nodes.key(node);
+            if (Arrays.equals(last, key)
+                    || (!ranges.isEmpty() && ranges.covering(key, key.length, Long.MAX_VALUE) > nodes.revision(node))) {
+                bytes += Frames.HEADER_BYTES + key.length + nodes.valueLength(node);
             }
-            if (!newest || (!ranges.isEmpty() && ranges.covering(key, length, Long.MAX_VALUE) > cursor.revision())) {
-                bytes += Frames.HEADER_BYTES + length + cursor.valueLength();
-            }
+            last = key;
         }
         return bytes;
     }
 
     /** Digests for more keys like those of this memtable. If it has too few keys, returns its own digests. */
     public static KeyDigests usualDigests(Memtable memtable) {
-        for (int level = Memtable.MAX_HEIGHT - 1; level >= 0; level--) {
-            int nodes = 0;
-            for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
-                nodes++;
-            }
-            if (nodes >= (level == 0 ? USUAL_KEYS_MIN : USUAL_KEYS)) {
-                return memtable.digests().learn(keysAt(memtable, level));
-            }
+        int entries = memtable.entries();
+        if (entries < USUAL_KEYS_MIN) {
+            return memtable.digests();
         }
-        return memtable.digests();
-    }
-
-    private static List<byte[]> keysAt(Memtable memtable, int level) {
+        Nodes nodes = memtable.nodes();
+        SplittableRandom random = new SplittableRandom(entries); // Equal steps could miss keys that come in turns.
         List<byte[]> keys = new ArrayList<>();
-        for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
-            byte[] key = new byte[memtable.keyLength(node)];
-            memtable.copyKey(node, key);
-            if (keys.isEmpty() || !Arrays.equals(keys.getLast(), key)) {
-                keys.add(key);
-            }
+        for (int i = 0; i < Math.min(entries, USUAL_KEYS); i++) {
+            int number = entries <= USUAL_KEYS ? i : random.nextInt(entries);
+            keys.add(nodes.key(Nodes.address(nodes.arrival(number))));
         }
-        return keys;
+        return memtable.digests().learn(keys);
     }
 }

@@ -6,10 +6,9 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
-import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.index.CacheUpdates;
 import dev.varve.storage.index.EntryKind;
-import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.Memtable;
@@ -18,6 +17,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -33,15 +33,15 @@ public final class Applier {
     private final StateOptions options;
     private final VersionSet versions;
     private final KeyCache keys;
-    private final Lookahead ahead;
+    private final CacheUpdates updates;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
 
     /** Held while an entry is applied or the memtable is frozen, since different threads may do these. */
     private final ReentrantLock lock = new ReentrantLock();
 
-    /** Written under the lock. */
-    private volatile Applied applied;
+    /** Set under the lock, with release semantics. A volatile write would wait for the cache misses of the entry. */
+    private final AtomicReference<Applied> applied;
 
     /**
      * Bytes of log that no frozen memtable or table covers. Written under the lock. Other threads see its value as of
@@ -52,8 +52,8 @@ public final class Applier {
     /** Number of changes that no frozen memtable or table covers. Threads see it like {@link #coveredBytes}. */
     private int coveredRecords;
 
-    /** True if nobody reads what is being applied. */
-    private boolean replaying;
+    /** The number of entries of the active memtable whose batch has ended. */
+    private int batchedEntries;
 
     /** False as long as neither a table nor a memtable has had a row of a collection. */
     private boolean mayHaveRows;
@@ -79,8 +79,8 @@ public final class Applier {
         this.keys = keys;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
-        this.ahead = new Lookahead(versions, keys);
-        this.applied = begin;
+        this.updates = new CacheUpdates(keys);
+        this.applied = new AtomicReference<>(begin);
         byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
         this.mayHaveRows = versions.current().tables().all().stream()
                 .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0);
@@ -93,26 +93,14 @@ public final class Applier {
         void applying(FrameCursor frame) throws IOException;
     }
 
-    /** Announces that nobody reads the following entries until {@link #endReplay}. So they are sorted only then. */
-    public void beginReplay() {
-        replaying = true;
-        versions.current().active().linkLater();
-    }
-
-    /** Makes the replayed entries readable. */
-    public void endReplay() {
-        replaying = false;
-        versions.current().active().linkAll();
-    }
-
     /** How far the log has been applied. */
     public Applied applied() {
-        return applied;
+        return applied.get();
     }
 
     /** How full the active memtable is, by the limit that it is closest to: 0 to about 1. */
     public double fill() {
-        Applied seen = applied; // Read first, since this volatile read makes the other fields visible.
+        Applied seen = applied(); // Read first, since this volatile read makes the other fields visible.
         long bytes = seen.index() == 0 ? 0 : versions.current().active().usedBytes();
         return Math.max(
                 (double) bytes / options.memtableBytes(),
@@ -125,10 +113,9 @@ public final class Applier {
     public void apply(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
         lock.lock();
         try {
-            ahead.begin(entry.type() == RecordType.WRITES && !replaying ? List.of(payload) : List.of());
             applyNext(entry, position, payload, saltedWith);
+            endBatch();
         } finally {
-            ahead.end();
             lock.unlock();
         }
     }
@@ -137,20 +124,27 @@ public final class Applier {
     public void apply(List<EntryHead> entries, long[] positions, List<ByteBuffer> payloads) throws IOException {
         lock.lock();
         try {
-            ahead.begin(payloads);
             for (int i = 0; i < positions.length; i++) {
                 applyNext(entries.get(i), positions[i], payloads.get(i), 0);
             }
+            endBatch();
         } finally {
-            ahead.end();
             lock.unlock();
         }
     }
 
+    /** Prepares the new entries of the memtable for their readers. */
+    private void endBatch() {
+        Version version = versions.current();
+        updates.report(version.active(), batchedEntries, version.number());
+        batchedEntries = version.active().entries();
+        version.active().endBatch();
+    }
+
     private void applyNext(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
-        if (entry.index() != applied.index() + 1) {
-            throw new IllegalStateException(
-                    "entry " + entry.index() + " cannot be applied after entry " + applied.index());
+        if (entry.index() != applied().index() + 1) {
+            throw new IllegalStateException("entry " + entry.index() + " cannot be applied after entry "
+                    + applied().index());
         }
         if (coveredBytes >= options.checkpointBytes() || coveredRecords >= options.checkpointRecords()) {
             freeze(position, 0);
@@ -172,15 +166,11 @@ public final class Applier {
      * @param saltedWith id of the segment if the checksums are salted, as on disk; else 0
      */
     private void writes(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
-        if (payload.limit() > 0) { // An entry that only logs the time never reaches its first revision.
-            keys.beginWrites(entry.firstRevision());
-        }
         long revision = entry.firstRevision() - 1;
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
         while (frames.next()) {
-            ahead.beforeFrame(frames.isLast());
             if (frames.first()) {
                 revision++;
             }
@@ -208,30 +198,11 @@ public final class Applier {
         boolean put = frames.kind() == FrameKind.PUT;
         boolean inline = put && frames.valueLength() <= options.inlineValueBytes();
         byte kind = !put ? EntryKind.TOMBSTONE : inline ? EntryKind.INLINE : EntryKind.POINTER;
-        boolean cached = keys.mayHold(key, keyLength);
         if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
             freeze(recordPosition, Memtable.bytesFor(keyLength, inline ? frames.valueLength() : 0));
             if (!addTo(versions.current().active(), frames, kind, revision, framePosition, checksum)) {
                 throw new IllegalStateException("an entry does not fit into an empty memtable");
             }
-        }
-        if (cached) {
-            IndexEntry entry = new IndexEntry(
-                    kind,
-                    revision,
-                    framePosition,
-                    frames.valueLength(),
-                    checksum,
-                    null,
-                    put ? frames.deadlineMicros() : 0,
-                    frames.hasAttributes());
-            keys.update(
-                    key,
-                    keyLength,
-                    entry,
-                    frames.payload(),
-                    frames.valueOffset(),
-                    versions.current().number());
         }
     }
 
@@ -295,30 +266,30 @@ public final class Applier {
     private void configuration(EntryHead entry, long position, ByteBuffer payload) {
         byte[] bytes = new byte[payload.limit()];
         payload.get(0, bytes);
-        Applied before = applied;
-        applied = new Applied(
+        Applied before = applied();
+        applied.setRelease(new Applied(
                 before.index(),
                 before.term(),
                 before.revision(),
                 before.timeMicros(),
                 before.position(),
                 bytes,
-                entry.index());
+                entry.index()));
         finish(entry, entry.firstRevision() - 1, position, payload.limit());
     }
 
     private void finish(EntryHead entry, long revision, long position, int payloadBytes) {
         int length = RecordHeader.BYTES + payloadBytes;
         coveredBytes += length;
-        Applied before = applied;
-        applied = new Applied(
+        Applied before = applied();
+        applied.setRelease(new Applied(
                 entry.index(),
                 entry.term(),
                 revision,
                 entry.timeMicros(),
                 position + length,
                 before.configuration(),
-                before.configurationIndex());
+                before.configurationIndex()));
     }
 
     /** An action that must not see a partly applied entry. */
@@ -342,7 +313,7 @@ public final class Applier {
         lock.lock();
         try {
             if (coveredBytes > 0) {
-                freeze(applied.position(), 0);
+                freeze(applied().position(), 0);
             }
         } finally {
             lock.unlock();
@@ -379,8 +350,8 @@ public final class Applier {
 
     /** Freezes the active memtable. A replay after its flush starts at the given position. */
     private void freeze(long position, int entryBytes) {
-        Applied through = applied;
-        versions.current().active().linkAll();
+        Applied through = applied();
+        endBatch();
         versions.freeze(
                 new Applied(
                         through.index(),
@@ -391,9 +362,7 @@ public final class Applier {
                         through.configuration(),
                         through.configurationIndex()),
                 entryBytes);
-        if (replaying) {
-            versions.current().active().linkLater();
-        }
+        batchedEntries = 0;
         coveredBytes = 0;
         coveredRecords = 0;
         onFreeze.run();

@@ -1,5 +1,6 @@
 package dev.varve.storage.versions;
 
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -257,6 +258,9 @@ public final class RangeReader implements Closeable {
                 cursor = cursor(version);
             }
             found = cursor.seek(start, end, ascending);
+            if (!isOfSystem()) {
+                version.active().keepOrdered();
+            }
         }
         exhausted = !(ascending ? fillAscending(cursor, found) : fillDescending(cursor, found));
         versions.park(new RangeWalk(this, next, version, cursor, selective));
@@ -283,6 +287,11 @@ public final class RangeReader implements Closeable {
         IOException first = chunk.get(whole).failure();
         chunk.subList(whole, chunk.size()).clear();
         return first;
+    }
+
+    /** Background work reads such ranges, and can wait for the order of the memtable. */
+    private boolean isOfSystem() {
+        return start != null && start.length > 0 && start[0] == Frames.SYSTEM;
     }
 
     private VersionCursor cursor(Version version) {

@@ -1,8 +1,6 @@
 package dev.varve.storage.versions;
 
-import dev.varve.storage.index.KeyDigests;
 import dev.varve.storage.index.Memtable;
-import dev.varve.storage.index.MemtableSurvey;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.LazyMemory;
 import dev.varve.storage.io.ObjectPool;
@@ -94,7 +92,7 @@ public final class VersionSet {
 
     public VersionSet(int memtableBytes, Levels tables) {
         this.memtableBytes = memtableBytes;
-        this.current = new Version(newMemtable(memtableBytes, tables.usualDigests()), List.of(), tables);
+        this.current = new Version(new Memtable(newMemory(memtableBytes), tables.usualDigests()), List.of(), tables);
     }
 
     /** The current version, without adding a user. For the thread that changes it. */
@@ -144,8 +142,7 @@ public final class VersionSet {
                     List<Version.Frozen> frozen = new ArrayList<>();
                     frozen.add(new Version.Frozen(old.active(), through));
                     frozen.addAll(old.frozen());
-                    Memtable next =
-                            newMemtable(Math.max(memtableBytes, entryBytes), MemtableSurvey.usualDigests(old.active()));
+                    Memtable next = old.active().successor(newMemory(Math.max(memtableBytes, entryBytes)));
                     return new Version(next, frozen, old.tables());
                 },
                 null,
@@ -224,9 +221,9 @@ public final class VersionSet {
         }
     }
 
-    private synchronized Memtable newMemtable(int bytes, KeyDigests digests) {
+    private synchronized MemorySegment newMemory(int bytes) {
         MemorySegment memory = bytes > memtableBytes ? null : memories.poll();
-        return new Memtable(memory != null ? memory : LazyMemory.allocate(bytes), digests);
+        return memory != null ? memory : LazyMemory.allocate(bytes);
     }
 
     /** Returns the memory that was kept for later memtables to the system. */

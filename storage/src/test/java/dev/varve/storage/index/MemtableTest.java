@@ -4,7 +4,6 @@ import static dev.varve.storage.index.KeyDigestsTest.like;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.io.LazyMemory;
 import java.io.IOException;
@@ -20,7 +19,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -103,56 +101,104 @@ class MemtableTest {
     private @interface EachPrefix {}
 
     @EachPrefix
-    @Tag("proof")
-    void entriesThatAreLinkedInTogetherComeToStandWhereOthersWould(String prefix, String usual) throws IOException {
+    void entriesStandInOrderHoweverManyAreLinkedTogether(String prefix, String usual) throws IOException {
         Random random = new Random(6);
         Memtable memtable = new Memtable(memory.fill((byte) -1), like(usual));
-        Memtable other = new Memtable(Arena.ofAuto().allocate(1 << 20, 8), KeyDigests.PLAIN);
-        memtable.linkLater();
+        Memtable singly = new Memtable(Arena.ofAuto().allocate(1 << 20, 8), KeyDigests.PLAIN);
+        TreeMap<String, List<String>> expected = new TreeMap<>();
+        int nextLink = 100;
         for (int revision = 1; revision < 4_000; revision++) {
-            if (revision == 3_000) {
-                assertThatThrownBy(memtable::linkLater).isInstanceOf(IllegalStateException.class);
-                assertThat(ascending(memtable)).isEmpty();
-                memtable.linkAll();
-                assertThat(ascending(memtable)).hasSize(memtable.entries()).isEqualTo(ascending(other));
-            }
             String key = (random.nextInt(4) == 0 ? "" : prefix) + random.nextInt(1_000);
             for (int times = random.nextInt(8) == 0 ? 2 : 1; times > 0; times--) {
                 put(memtable, key, revision, "v" + times);
-                put(other, key, revision, "v" + times);
+                put(singly, key, revision, "v" + times);
+                singly.order();
+                expected.computeIfAbsent(key, _ -> new ArrayList<>()).addFirst(key + "@" + revision + "=v" + times);
+            }
+            if (revision == nextLink) {
+                memtable.order();
+                nextLink += 1 + random.nextInt(random.nextInt(8) == 0 ? revision : 2 * FetchedPaths.KEYS_MAX);
             }
         }
-        assertThat(ascending(memtable)).hasSize(other.entries()).isEqualTo(ascending(other));
-        assertThat(descending(memtable)).isEqualTo(descending(other));
-        for (int i = 0; i < 1_000; i++) {
-            byte[] key = bytes(prefix + i);
-            for (long revision : new long[] {500, 2_999, 3_500, Long.MAX_VALUE}) {
-                assertThat(memtable.get(key, revision))
-                        .usingRecursiveComparison()
-                        .isEqualTo(other.get(key, revision));
-            }
+
+        List<String> all = expected.values().stream().flatMap(List::stream).toList();
+        assertThat(ascending(memtable)).isEqualTo(all);
+        assertThat(descending(memtable)).isEqualTo(all.reversed());
+        for (int level = 0; level < Nodes.MAX_HEIGHT; level++) {
+            assertThat(nodes(memtable, level)).as("level %d", level).isEqualTo(nodes(singly, level));
         }
-        assertThatThrownBy(memtable::linkLater).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void lookupsNeedNoOrderUnlessAKeyHasManyNewerVersions() {
+        SkipList list = memtable.order();
+        for (int revision = 1; revision <= 3_000; revision++) {
+            put("key" + revision % 1_000, revision, "v" + revision);
+        }
+        memtable.endBatch();
+        for (int i = 1; i < 1_000; i++) {
+            assertThat(get("key" + i, Long.MAX_VALUE)).isEqualTo("v" + (2_000 + i));
+            assertThat(get("key" + i, 2_000)).isEqualTo("v" + (1_000 + i));
+            assertThat(get("key" + i, i - 1)).isEqualTo("nothing");
+        }
+        assertThat(list.linked()).isZero();
+
+        for (int revision = 3_001; revision <= 4_000; revision++) {
+            put("key7", revision, "v" + revision);
+        }
+        assertThat(get("key7", 3_000)).isEqualTo("v2007");
+        assertThat(get("key7", 6)).isEqualTo("nothing");
+        assertThat(list.linked()).isEqualTo(4_000);
+    }
+
+    @Test
+    void batchesAreLinkedAtTheirEndWhileClientsUseTheOrder() throws IOException {
+        put("a", 1, "v");
+        memtable.keepOrdered();
+        Memtable next = memtable.successor(Arena.ofAuto().allocate(32 << 20, 8));
+        SkipList list = next.order();
+        int added = 0;
+        while (list.linked() == added && added <= Memtable.UNLINKED_MAX) {
+            put(next, "key" + added, ++added, "v");
+            next.endBatch();
+        }
+        assertThat(added).as("entries until the order counts as unused").isEqualTo(Memtable.UNLINKED_MAX);
+
+        IndexCursor cursor = next.cursor();
+        put(next, "last", ++added, "v");
+        next.endBatch();
+        assertThat(cursor.seekBefore(null)).isTrue();
+        assertThat(text(cursor)).startsWith("last@");
+    }
+
+    @Test
+    void aReaderNeverHasToLinkMoreThanALimit() {
+        Memtable large = new Memtable(Arena.ofAuto().allocate(32 << 20, 8), KeyDigests.PLAIN);
+        SkipList list = large.order();
+        for (int i = 0; i < Memtable.UNLINKED_MAX + 10; i++) {
+            put(large, "key" + i, i, "");
+            large.endBatch();
+        }
+
+        assertThat(list.linked()).isEqualTo(Memtable.UNLINKED_MAX);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", " and so much more", "\u00ff"})
     void bytesOfKeysThatAreLinkedInTogetherHaveNoSign(String rest) throws IOException {
         Memtable memtable = new Memtable(memory.fill((byte) -1), KeyDigests.PLAIN);
-        memtable.linkLater();
         List<String> keys = List.of(
                 "a common beginning\1", "a common beginning\177", "a common beginning\200", "a common beginning\377");
         for (String key : keys.reversed()) {
             put(memtable, key + rest, 1, "v");
         }
-        memtable.linkAll();
         assertThat(ascending(memtable))
                 .isEqualTo(keys.stream().map(key -> key + rest + "@1=v").toList());
     }
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    void onlyTheMemoryBehindTheLastEntryIsDiscarded() throws IOException {
+    void onlyUnusedMemoryIsDiscarded() throws IOException {
         MemorySegment reused = LazyMemory.allocate(1 << 20).fill((byte) 7);
         Memtable target = new Memtable(reused, KeyDigests.PLAIN);
         String value = "v".repeat(1000);
@@ -162,55 +208,15 @@ class MemtableTest {
         }
 
         assertThat(ascending(target)).hasSize(200).allMatch(entry -> entry.endsWith("=" + value));
-        assertThat(reused.asSlice(256 << 10).toArray(ValueLayout.JAVA_BYTE)).isEqualTo(new byte[768 << 10]);
-    }
-
-    @Test
-    void linkingInNothingLeavesItEmpty() throws IOException {
-        Memtable memtable = new Memtable(memory.fill((byte) -1), KeyDigests.PLAIN);
-        memtable.linkLater();
-        memtable.linkAll();
-        assertThat(ascending(memtable)).isEmpty();
-        put(memtable, "k", 1, "v");
-        assertThat(ascending(memtable)).containsExactly("k@1=v");
-    }
-
-    @EachPrefix
-    void keysThatWereFetchedComeToStandWhereOthersWould(String prefix, String usual) throws IOException {
-        Random random = new Random(5);
-        Memtable memtable = new Memtable(memory, like(usual));
-        Memtable unfetched = new Memtable(Arena.ofAuto().allocate(1 << 20, 8), KeyDigests.PLAIN);
-        for (int revision = 1; revision < 4_000; ) {
-            int count = 1 + random.nextInt(random.nextBoolean() ? 2 : Memtable.EXPECTED_MAX);
-            List<String> keys = new ArrayList<>();
-            for (int i = 0; i < count; i++) {
-                keys.add(prefix + random.nextInt(3_000));
-                memtable.expect(i, bytes(keys.get(i)), keys.get(i).length());
-            }
-            if (random.nextInt(4) > 0) {
-                memtable.fetch(count);
-            }
-            keys.removeIf(key -> random.nextInt(4) == 0);
-            if (random.nextInt(4) == 0) {
-                keys.add(random.nextInt(keys.size() + 1), prefix + random.nextInt(3_000));
-            }
-            for (String key : keys) {
-                put(memtable, key, revision, "v" + revision);
-                put(unfetched, key, revision, "v" + revision);
-                revision++;
-            }
-        }
-        assertThat(ascending(memtable)).isEqualTo(ascending(unfetched));
-        assertThat(descending(memtable)).isEqualTo(ascending(unfetched).reversed());
-        for (int level = 1; level < Memtable.MAX_HEIGHT; level++) {
-            assertThat(nodes(memtable, level)).as("level %d", level).isEqualTo(nodes(unfetched, level));
-        }
+        assertThat(reused.asSlice(256 << 10, 704 << 10).toArray(ValueLayout.JAVA_BYTE))
+                .isEqualTo(new byte[704 << 10]);
     }
 
     /** Memtables with the same additions have the same nodes at the same addresses. */
     private static List<Integer> nodes(Memtable memtable, int level) {
         List<Integer> nodes = new ArrayList<>();
-        for (int node = memtable.next(Memtable.HEAD, level); node != 0; node = memtable.next(node, level)) {
+        SkipList list = memtable.order();
+        for (int node = list.next(Nodes.HEAD, level); node != 0; node = list.next(node, level)) {
             nodes.add(node);
         }
         return nodes;
@@ -222,18 +228,14 @@ class MemtableTest {
     void fetchedKeysWithACommonBeginningAreNotPassedOneByOne() {
         Random random = new Random(7);
         Memtable large = new Memtable(Arena.ofAuto().allocate(64 << 20, 8), KeyDigests.PLAIN);
-        for (int i = 0; i < 300_000; i += Memtable.EXPECTED_MAX) {
-            List<String> keys = new ArrayList<>();
-            for (int number = 0; number < Memtable.EXPECTED_MAX; number++) {
-                keys.add("\0a common beginning " + random.nextInt());
-                large.expect(number, bytes(keys.get(number)), keys.get(number).length());
+        for (int i = 0; i < 300_000; i += FetchedPaths.KEYS_MAX) {
+            for (int number = 0; number < FetchedPaths.KEYS_MAX; number++) {
+                assertThat(put(large, "\0a common beginning " + random.nextInt(), i + 1, ""))
+                        .isTrue();
             }
-            large.fetch(Memtable.EXPECTED_MAX);
-            for (String key : keys) {
-                assertThat(put(large, key, i + 1, "")).isTrue();
-            }
+            large.order();
         }
-        assertThat(large.entries()).isEqualTo(300_000);
+        assertThat(large.order().linked()).isEqualTo(300_000);
     }
 
     @Test
@@ -250,8 +252,8 @@ class MemtableTest {
     void versionsOfAKeyStandNewestFirst() throws IOException {
         put("b", 5, "five");
         put("a", 4, "four");
-        put("b", 9, "nine");
         put("b", 7, "seven");
+        put("b", 9, "nine");
         assertThat(ascending(memtable)).containsExactly("a@4=four", "b@9=nine", "b@7=seven", "b@5=five");
         assertThat(descending(memtable)).containsExactly("b@5=five", "b@7=seven", "b@9=nine", "a@4=four");
         assertThat(memtable.entries()).isEqualTo(4);
@@ -567,9 +569,9 @@ class MemtableTest {
             byte[] key = bytes("key" + i);
             assertThat(large.add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, false))
                     .isTrue();
-            assertThat(large.mayContain(BloomFilter.hash(key, key.length))).isTrue();
+            assertThat(large.candidate(BloomFilter.hash(key, key.length))).isPositive();
             byte[] absent = bytes("absent" + i);
-            taken += large.mayContain(BloomFilter.hash(absent, absent.length)) ? 1 : 0;
+            taken += large.candidate(BloomFilter.hash(absent, absent.length)) != 0 ? 1 : 0;
         }
         assertThat(taken).isLessThan(100);
     }
