@@ -182,7 +182,7 @@ public final class EmbeddedStore extends Store {
             callback.accept(new Outcome.Failed(new StoreException(
                     StoreException.Kind.CLOSED, "the store in " + directory() + " has been closed")));
         } else {
-            sequencer.submit(command, durability, callback);
+            sequencer.submit(CommandCopy.of(command), durability, callback);
         }
     }
 

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>Does not copy the arrays. Not thread-safe.
+ * <p>The arrays must not change before the update is answered. Not thread-safe.
  */
 public final class Update {
 

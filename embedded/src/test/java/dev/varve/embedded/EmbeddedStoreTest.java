@@ -39,6 +39,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -365,6 +366,35 @@ class EmbeddedStoreTest {
             assertThat(store.get(OTHER)).isNull();
             assertThat(store.increment(KEY, 1)).isEqualTo(42);
             assertThat(store.find(KEY).deadlineMicros()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void aProgramMayReuseItsArraysWhileTheNextWriteOfTheKeyIsPending() {
+        try (EmbeddedStore store = open()) {
+            byte[] reused = KEY.clone();
+            CompletableFuture<Long> answered = new CompletableFuture<>();
+            CompletableFuture<UpdateResult> conditional = new CompletableFuture<>();
+            AtomicInteger syncs = new AtomicInteger();
+            machine.files().watch(call -> {
+                int sync = FaultPlan.ofRecords(CallKind.SYNC).test(call) ? syncs.incrementAndGet() : 0;
+                if (sync == 1) {
+                    var _ = store.updateAsync(
+                            new Update().ifExists(KEY).put(KEY, bytes("second")), Durability.MAJORITY);
+                } else if (sync == 2) {
+                    answered.join();
+                    reused[0]++;
+                    var _ = store.updateAsync(
+                                    new Update().ifValue(KEY, bytes("second")).put(OTHER, OTHER), Durability.MAJORITY)
+                            .thenAccept(conditional::complete);
+                }
+            });
+            store.submit(
+                    new WriteBatch().put(reused, bytes("first")),
+                    Durability.MAJORITY,
+                    (revision, _) -> answered.complete(revision));
+
+            assertThat(conditional.join().applied()).isTrue();
         }
     }
 
