@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A write that takes effect only if all its conditions hold. Conditions, changes and operations are one atomic step,
- * with one revision. {@link Write} builds commands. Nobody may modify the batch or an array until the command has been
- * answered.
+ * with one revision. {@link Write} builds commands. Nobody may modify the batch or an array afterwards: later commands
+ * may be decided by them, also after the answer.
  *
  * @param conditions checked in this order
  * @param changes the changes that need no read

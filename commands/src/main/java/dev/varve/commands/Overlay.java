@@ -38,11 +38,15 @@ import org.jspecify.annotations.Nullable;
  *     only for reads and commits, which finish on their own.
  * </ul>
  *
- * <p>Invariant: a key is in the overlay exactly while it has a pending write or a waiting command.
+ * <p>Invariant: a key is in the overlay exactly while it has a pending write or a waiting command. Plain writes
+ * are entered key by key only when a run needs the overlay, since most of them end before that.
  */
 final class Overlay {
 
     private final Map<HeldKey, HeldKey> keys = new HashMap<>();
+
+    /** The newest pending writes, whose keys are not in the map yet, in the order of their proposals. */
+    private final ArrayDeque<PendingCommand> deferred = new ArrayDeque<>();
 
     /** Pending writes that delete ranges, in the order of their proposals. */
     private final List<PendingCommand> removers = new ArrayList<>();
@@ -60,6 +64,7 @@ final class Overlay {
      * @param takesOver whether the command becomes the owner of a key on which nobody is queued, as a slow run needs
      */
     boolean use(PendingCommand command, HeldKey key, boolean takesOver) {
+        enterDeferred();
         HeldKey held = named(key);
         ArrayDeque<PendingCommand> queue = held == null ? null : held.queue;
         boolean owned =
@@ -115,6 +120,7 @@ final class Overlay {
     }
 
     int size() {
+        enterDeferred();
         return keys.size();
     }
 
@@ -125,6 +131,22 @@ final class Overlay {
 
     /** Adds the effects of a write that was just proposed. */
     void enter(PendingCommand write) {
+        write.inOverlay = true;
+        if (write.isPlain()) {
+            deferred.add(write);
+        } else {
+            enterDeferred();
+            enterKeys(write);
+        }
+    }
+
+    private void enterDeferred() {
+        while (!deferred.isEmpty()) {
+            enterKeys(deferred.remove());
+        }
+    }
+
+    private void enterKeys(PendingCommand write) {
         WriteBatch batch = write.effects().changes();
         List<Mutation> mutations = batch.mutations();
         boolean removes = !write.deleted.isEmpty();
@@ -165,7 +187,6 @@ final class Overlay {
             written[n] = held;
         }
         write.written = written;
-        write.inOverlay = true;
         if (removes) {
             removers.add(write);
         }
@@ -182,6 +203,9 @@ final class Overlay {
 
     /** Removes a write that has ended. If it was committed, the applied state includes it now. */
     void forget(PendingCommand write) {
+        if (write.inOverlay && write.written.length == 0) {
+            deferred.remove(write); // Writes end in order, so it is the first one.
+        }
         for (HeldKey held : write.written) {
             if (held.writer == write) {
                 held.writer = null;
@@ -318,6 +342,7 @@ final class Overlay {
         waiting.clear();
         waitingRemovers.clear();
         removers.clear();
+        deferred.clear();
         keys.clear();
         return ended;
     }

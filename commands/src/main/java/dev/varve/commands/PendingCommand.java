@@ -180,6 +180,11 @@ final class PendingCommand implements WriteCallback {
         return !command.operations().isEmpty();
     }
 
+    /** Returns whether the command sets or deletes single keys, whatever they hold. */
+    boolean isPlain() {
+        return !hasOperations() && command.conditions().isEmpty() && ranges.isEmpty();
+    }
+
     Times times() {
         return Objects.requireNonNull(times);
     }

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a {@link Command}: changes that are made together, under one revision, if all conditions hold. If several
- * plain changes have the same key, the last one counts. The arrays are kept, not copied: they must not change until the
- * outcome is reported. Not thread-safe.
+ * plain changes have the same key, the last one counts. The arrays are kept, not copied: they must not change
+ * afterwards. Not thread-safe.
  */
 public final class Write {
 
