@@ -7,6 +7,7 @@ import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserTable;
 import dev.varve.storage.KeyRange;
+import java.util.List;
 import java.util.Locale;
 
 /**
@@ -107,9 +108,14 @@ public final class Caller {
         };
     }
 
-    /** True if the caller may read or write a key. */
-    public boolean mayUse(byte[] key) {
-        return user.may(Right.Kind.READ, key) || user.may(Right.Kind.WRITE, key);
+    /** True if the caller may read or write each of the keys. */
+    public boolean mayUseAll(List<byte[]> keys) {
+        for (byte[] key : keys) {
+            if (!user.may(Right.Kind.READ, key) && !user.may(Right.Kind.WRITE, key)) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** True if the caller may read all keys that begin with these bytes. */

@@ -265,11 +265,13 @@ final class HttpConnection extends Connection {
 
     @Override
     protected void countCommand(TimedRequest request, @Nullable ErrorCode error, long latencyNanos) {
-        Endpoint endpoint = ((Request) request).endpoint();
-        CommandCounter counter = endpoint == null
+        counter(((Request) request).endpoint()).answered(error != null, latencyNanos);
+    }
+
+    private CommandCounter counter(@Nullable Endpoint endpoint) {
+        return endpoint == null
                 ? metrics().command(ProtocolMetrics.UNKNOWN, name -> name)
                 : metrics().command(endpoint, HttpConnection::name);
-        counter.answered(error != null, latencyNanos);
     }
 
     private static String name(Endpoint endpoint) {
@@ -287,7 +289,7 @@ final class HttpConnection extends Connection {
         RemoteClient client = authentication.client();
         return new RequestFacts(
                 Protocol.HTTP,
-                endpoint == null ? ProtocolMetrics.UNKNOWN : name(endpoint),
+                counter(endpoint).name(),
                 switch (request.kind()) {
                     case OTHER -> RequestFacts.Access.UNCOUNTED;
                     case READ, RANGE -> RequestFacts.Access.READS;
@@ -298,7 +300,7 @@ final class HttpConnection extends Connection {
                 requestBytes(request, answer),
                 answerBytes,
                 error == null ? "ok" : error.code(),
-                sender != null && !refusesSender(error) && keys.stream().allMatch(sender::mayUse));
+                sender != null && !refusesSender(error) && sender.mayUseAll(keys));
     }
 
     /**

@@ -5,13 +5,13 @@ import dev.varve.protocol.HistorySeries;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.metrics.Totals;
+import dev.varve.server.traffic.GcPauses;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreStats;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
-import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -47,6 +47,11 @@ public final class VitalsReader {
     private boolean hasStatus = true;
     private @Nullable StoreStats stats;
     private long statsNanos;
+
+    /** Loaded by the first reading, so that it does not delay the start of the server. */
+    private static final class Beans {
+        static final Object SYSTEM = ManagementFactory.getOperatingSystemMXBean();
+    }
 
     /** Creates the reader. {@code more} has the gauges that neither the store nor the process knows. */
     public VitalsReader(
@@ -96,15 +101,10 @@ public final class VitalsReader {
         Runtime runtime = Runtime.getRuntime();
         vitals.gauges().put(HistorySeries.HEAP_BYTES, (double) (runtime.totalMemory() - runtime.freeMemory()));
         vitals.gauges().put(HistorySeries.RESIDENT_BYTES, residentBytes());
-        if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
+        if (Beans.SYSTEM instanceof OperatingSystemMXBean system) {
             vitals.counters().put(HistorySeries.PROCESSOR, system.getProcessCpuTime() / 1e9);
         }
-        long pauseMillis = 0;
-        for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
-            // ZGC and Shenandoah report their concurrent work as cycles, beside their pauses.
-            pauseMillis += collector.getName().endsWith("Cycles") ? 0 : Math.max(0, collector.getCollectionTime());
-        }
-        vitals.counters().put(HistorySeries.GC_PAUSE, pauseMillis / 1e3);
+        vitals.counters().put(HistorySeries.GC_PAUSE, GcPauses.jvmMillis() / 1e3);
     }
 
     /** Returns NaN on other systems than Linux. */
@@ -114,9 +114,9 @@ public final class VitalsReader {
         }
         try (StoreFile file = DiskFileSystem.instance().openForRead(PROCESS_STATUS)) {
             var _ = file.read(status.clear(), 0);
-            Matcher line =
-                    RESIDENT.matcher(new String(status.array(), 0, status.position(), StandardCharsets.ISO_8859_1));
-            return line.find() ? 1024.0 * Long.parseLong(line.group(1)) : Double.NaN;
+            String text = new String(status.array(), 0, status.position(), StandardCharsets.ISO_8859_1);
+            Matcher line = RESIDENT.matcher(text);
+            return line.find(Math.max(0, text.indexOf("VmRSS:"))) ? 1024.0 * Long.parseLong(line.group(1)) : Double.NaN;
         } catch (IOException e) { // Also if all file descriptors are in use for a moment.
             hasStatus = DiskFileSystem.instance().exists(PROCESS_STATUS);
             return Double.NaN;

@@ -30,10 +30,20 @@ public final class CommandCounter {
         }
     }
 
+    private final String name;
     private final AtomicLong carriedOut = new AtomicLong();
     private final AtomicLong failed = new AtomicLong();
     private final AtomicLong nanos = new AtomicLong();
     private final AtomicLong rejected = new AtomicLong();
+
+    CommandCounter(String name) {
+        this.name = name;
+    }
+
+    /** The label of the command or route. */
+    public String name() {
+        return name;
+    }
 
     public void answered(boolean withError, long latencyNanos) {
         add(carriedOut, 1);

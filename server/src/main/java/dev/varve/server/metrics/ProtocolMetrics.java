@@ -45,7 +45,7 @@ public final class ProtocolMetrics {
     public <T> CommandCounter command(T command, Function<T, String> name) {
         CommandCounter counter = byIdentity.get(command);
         if (counter == null) {
-            counter = byName.computeIfAbsent(name.apply(command), _ -> new CommandCounter());
+            counter = byName.computeIfAbsent(name.apply(command), CommandCounter::new);
             byIdentity.put(command, counter);
         }
         return counter;

@@ -49,7 +49,7 @@ final class CommandFacts {
                 request.sizeBytes(),
                 answerBytes,
                 error != null ? error.code() : replyError != null ? "error" : "ok",
-                !refused && caller != null && keys.stream().allMatch(caller::mayUse));
+                !refused && caller != null && caller.mayUseAll(keys));
     }
 
     private static Access access(Request request, @Nullable PipedCommand piped) {

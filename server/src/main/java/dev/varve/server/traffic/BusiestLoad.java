@@ -24,7 +24,17 @@ public final class BusiestLoad {
     private final LongSupplier ticker;
     private final long startNanos;
     private final RandomGenerator random;
-    private final List<LoadWindow> windows = List.of(new LoadWindow(10), new LoadWindow(300));
+    private final LoadWindow recent = new LoadWindow(10);
+    private final LoadWindow longer = new LoadWindow(300);
+
+    /** The present slices of both windows. */
+    private record Slices(LoadWindow.Slice recent, LoadWindow.Slice longer) {
+
+        void add(Dimension dimension, ShownKey name, Amounts amounts) {
+            recent.add(dimension, name, amounts);
+            longer.add(dimension, name, amounts);
+        }
+    }
 
     BusiestLoad(LongSupplier ticker, RandomGenerator random) {
         this.ticker = ticker;
@@ -40,41 +50,47 @@ public final class BusiestLoad {
         boolean writes = request.access() == RequestFacts.Access.WRITES;
         double bytes = (double) (writes ? request.bytes() : request.answerBytes());
         Amounts whole = Amounts.of(writes, bytes, weight);
-        long nanos = nowNanos - startNanos;
-        for (LoadWindow window : windows) {
-            window.slice(nanos).addToTotal(whole);
-        }
-        add(Dimension.CLIENT, ShownKey.of(request.client().address()), whole, nanos);
+        Slices slices = new Slices(recent.slice(nowNanos - startNanos), longer.slice(nowNanos - startNanos));
+        slices.recent.addToTotal(whole);
+        slices.longer.addToTotal(whole);
+        slices.add(Dimension.CLIENT, ShownKey.of(request.client().address()), whole);
         String user = request.client().user();
         if (user != null) {
-            add(Dimension.USER, ShownKey.of(user), whole, nanos);
+            slices.add(Dimension.USER, ShownKey.of(user), whole);
         }
         // Otherwise a user could test a guess of a hidden key: the count of its entry would rise.
-        if (request.allowed() && !request.keys().isEmpty()) {
-            addKeys(request.keys(), writes, bytes, weight, nanos);
+        if (!request.allowed()) {
+            return;
+        }
+        if (request.keys().size() == 1) {
+            addKey(request.keys().getFirst(), whole, slices);
+        } else if (!request.keys().isEmpty()) {
+            addKeys(request.keys(), writes, bytes, weight, slices);
+        }
+    }
+
+    private static void addKey(byte[] key, Amounts amounts, Slices slices) {
+        slices.add(Dimension.KEY, ShownKey.shortened(key), amounts);
+        byte[] prefix = prefix(key);
+        if (prefix != null) {
+            slices.add(Dimension.PREFIX, ShownKey.shortened(prefix), amounts);
         }
     }
 
     /** A request counts once for each of its keys and prefixes. They share its bytes. */
-    private void addKeys(List<byte[]> keys, boolean writes, double bytes, double weight, long nanos) {
+    private void addKeys(List<byte[]> keys, boolean writes, double bytes, double weight, Slices slices) {
         int step = Math.ceilDiv(keys.size(), KEYS_MAX);
         Amounts ofKey = Amounts.of(writes, bytes / keys.size(), weight * step);
         Map<ShownKey, Integer> prefixes = new HashMap<>();
         for (int i = step == 1 ? 0 : random.nextInt(step); i < keys.size(); i += step) {
-            add(Dimension.KEY, ShownKey.shortened(keys.get(i)), ofKey, nanos);
+            slices.add(Dimension.KEY, ShownKey.shortened(keys.get(i)), ofKey);
             byte[] prefix = prefix(keys.get(i));
             if (prefix != null) {
                 prefixes.merge(ShownKey.shortened(prefix), step, Integer::sum);
             }
         }
         prefixes.forEach((prefix, count) ->
-                add(Dimension.PREFIX, prefix, Amounts.of(writes, bytes * count / keys.size(), weight), nanos));
-    }
-
-    private void add(Dimension dimension, ShownKey name, Amounts amounts, long nanos) {
-        for (LoadWindow window : windows) {
-            window.slice(nanos).add(dimension, name, amounts);
-        }
+                slices.add(Dimension.PREFIX, prefix, Amounts.of(writes, bytes * count / keys.size(), weight)));
     }
 
     /**
@@ -101,6 +117,6 @@ public final class BusiestLoad {
 
     public synchronized TopLoad report() {
         long nanos = ticker.getAsLong() - startNanos;
-        return new TopLoad(windows.stream().map(window -> window.report(nanos)).toList());
+        return new TopLoad(List.of(recent.report(nanos), longer.report(nanos)));
     }
 }

@@ -28,7 +28,11 @@ final class FrequentItems {
     private final Map<ShownKey, Item> items = new HashMap<>();
 
     void add(ShownKey name, Amounts amounts) {
-        Item item = items.computeIfAbsent(name, _ -> new Item());
+        Item item = items.get(name);
+        if (item == null) {
+            item = new Item();
+            items.put(name, item);
+        }
         item.amounts.add(amounts);
         for (int measure = 0; measure < Amounts.MEASURES; measure++) {
             item.scores[measure] += amounts.get(measure);

@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
  * The last pauses of the garbage collector. They are found by polling the JVM's total, some times a second and for each
  * slow request. Notifications would come too late for the request, and cost more. Thread-safe.
  */
-final class GcPauses {
+public final class GcPauses {
 
     private static final int KEPT = 256;
 
@@ -31,7 +31,7 @@ final class GcPauses {
     }
 
     /** Returns the length of all pauses of this JVM so far. */
-    static long jvmMillis() {
+    public static long jvmMillis() {
         long millis = 0;
         for (int i = 0; i < Collectors.PAUSING.size(); i++) {
             millis += Math.max(0, Collectors.PAUSING.get(i).getCollectionTime());

@@ -3,9 +3,9 @@ package dev.varve.server.traffic;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
-import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -36,10 +36,11 @@ final class LoadWindow {
     static final class Slice {
         private final long number;
         private final Amounts total = new Amounts();
-        private final Map<Dimension, FrequentItems> sketches = new EnumMap<>(Dimension.class);
+        private final FrequentItems[] sketches = new FrequentItems[Dimension.values().length];
 
         private Slice(long number) {
             this.number = number;
+            Arrays.setAll(sketches, _ -> new FrequentItems());
         }
 
         void addToTotal(Amounts amounts) {
@@ -47,7 +48,12 @@ final class LoadWindow {
         }
 
         void add(Dimension dimension, ShownKey name, Amounts amounts) {
-            sketches.computeIfAbsent(dimension, _ -> new FrequentItems()).add(name, amounts);
+            sketch(dimension).add(name, amounts);
+        }
+
+        @SuppressWarnings("EnumOrdinal")
+        private FrequentItems sketch(Dimension dimension) {
+            return sketches[dimension.ordinal()];
         }
     }
 
@@ -89,10 +95,7 @@ final class LoadWindow {
     private List<TopLoad.Entry> leaders(Dimension dimension) {
         Map<ShownKey, Amounts> sums = new HashMap<>();
         for (Slice slice : slices) {
-            FrequentItems sketch = slice.sketches.get(dimension);
-            if (sketch != null) {
-                sketch.addTo(sums);
-            }
+            slice.sketch(dimension).addTo(sums);
         }
         for (ShownKey name : List.copyOf(sums.keySet())) {
             sums.computeIfPresent(name, (_, amounts) -> amounts.reliable());

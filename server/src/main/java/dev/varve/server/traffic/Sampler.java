@@ -49,7 +49,8 @@ final class Sampler {
 
     /** Returns the weight of the request that was just picked. */
     double take(long bytes) {
-        double weight = 1 / (1 - Math.pow(1 - 1 / interval, (double) chances(bytes)));
+        long chances = chances(bytes);
+        double weight = chances == 1 ? interval : 1 / (1 - Math.pow(1 - 1 / interval, (double) chances));
         if (--credit <= 0 && credit % PER_TICK == 0) { // The rate has risen since the last tick.
             interval *= 2;
         }
