@@ -5,6 +5,7 @@ import dev.varve.commands.Condition;
 import dev.varve.commands.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import org.jspecify.annotations.Nullable;
 
@@ -14,15 +15,36 @@ import org.jspecify.annotations.Nullable;
  */
 final class CommandCopy {
 
-    private CommandCopy() {}
+    private final int keyBytesMax;
 
-    static Command of(Command command) {
+    /** How many more bytes of values a write can have. The store refuses a larger one, which is not worth a copy. */
+    private long leftBytes;
+
+    private CommandCopy(StoreOptions limits) {
+        this.keyBytesMax = limits.maxKeyBytes();
+        this.leftBytes = Math.max(limits.maxBatchBytes(), limits.maxValueBytes());
+    }
+
+    static Command of(Command command, StoreOptions limits) {
+        return new CommandCopy(limits).copy(command);
+    }
+
+    private byte[] key(byte[] key) {
+        return key.length > keyBytesMax ? key : key.clone();
+    }
+
+    private byte[] value(byte[] value) {
+        leftBytes -= value.length;
+        return leftBytes < 0 ? value : value.clone();
+    }
+
+    private Command copy(Command command) {
         WriteBatch changes = new WriteBatch();
         command.changes().mutations().forEach(mutation -> changes.add(copy(mutation)));
         return new Command(
-                command.conditions().stream().map(CommandCopy::copy).toList(),
+                command.conditions().stream().map(this::copy).toList(),
                 changes,
-                command.operations().stream().map(CommandCopy::copy).toList(),
+                command.operations().stream().map(this::copy).toList(),
                 command.onFailure(),
                 command.resultBytesMax(),
                 command.request(),
@@ -30,13 +52,12 @@ final class CommandCopy {
                 command.users());
     }
 
-    private static Mutation copy(Mutation mutation) {
+    private Mutation copy(Mutation mutation) {
         return switch (mutation) {
-            case Mutation.Put put ->
-                new Mutation.Put(put.key().clone(), put.value().clone());
+            case Mutation.Put put -> new Mutation.Put(key(put.key()), value(put.value()));
             case Mutation.PutUntil put ->
-                new Mutation.PutUntil(put.key().clone(), put.value().clone(), put.deadlineMicros());
-            case Mutation.Delete delete -> new Mutation.Delete(delete.key().clone());
+                new Mutation.PutUntil(key(put.key()), value(put.value()), put.deadlineMicros());
+            case Mutation.Delete delete -> new Mutation.Delete(key(delete.key()));
             case Mutation.DeleteRange delete ->
                 new Mutation.DeleteRange(new KeyRange(
                         copy(delete.range().start()), copy(delete.range().end())));
@@ -48,8 +69,8 @@ final class CommandCopy {
     }
 
     /** Other commands may queue on the key of a condition, but never see its value. */
-    private static Condition copy(Condition condition) {
-        byte[] key = condition.key().clone();
+    private Condition copy(Condition condition) {
+        byte[] key = key(condition.key());
         return switch (condition) {
             case Condition.Exists _ -> new Condition.Exists(key);
             case Condition.Absent _ -> new Condition.Absent(key);
@@ -58,11 +79,10 @@ final class CommandCopy {
         };
     }
 
-    private static Operation copy(Operation operation) {
+    private Operation copy(Operation operation) {
         return switch (operation) {
-            case Operation.Set set ->
-                new Operation.Set(set.key().clone(), set.value().clone(), set.expiry());
-            case Operation.Add add -> new Operation.Add(add.key().clone(), add.by());
+            case Operation.Set set -> new Operation.Set(key(set.key()), value(set.value()), set.expiry());
+            case Operation.Add add -> new Operation.Add(key(add.key()), add.by());
             default -> throw new IllegalArgumentException("an update cannot have the operation " + operation);
         };
     }

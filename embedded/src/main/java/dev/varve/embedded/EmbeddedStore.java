@@ -137,7 +137,7 @@ public final class EmbeddedStore extends Store {
 
     /** Makes changes if all conditions hold, and waits until they are visible and as durable as asked. */
     public UpdateResult update(Update update, Durability durability) {
-        return await(update.command(), durability);
+        return await(CommandCopy.of(update.command(), options()), durability);
     }
 
     /** Like {@link #update(Update, Durability)}, without waiting. The future fails with a {@link StoreException}. */
@@ -145,7 +145,7 @@ public final class EmbeddedStore extends Store {
         CompletableFuture<UpdateResult> future = new CompletableFuture<>();
         Command command;
         try {
-            command = update.command();
+            command = CommandCopy.of(update.command(), options());
         } catch (StoreException e) {
             future.completeExceptionally(e);
             return future;
@@ -173,8 +173,10 @@ public final class EmbeddedStore extends Store {
                 }));
     }
 
-    private static Command command(WriteBatch batch) {
-        return new Command(List.of(), batch, List.of(), Command.OnFailure.ABORT, 0, null, Sender.SYSTEM, null);
+    private Command command(WriteBatch batch) {
+        Command command =
+                new Command(List.of(), batch, List.of(), Command.OnFailure.ABORT, 0, null, Sender.SYSTEM, null);
+        return CommandCopy.of(command, options());
     }
 
     private void submit(Command command, Durability durability, Consumer<Outcome> callback) {
@@ -182,7 +184,7 @@ public final class EmbeddedStore extends Store {
             callback.accept(new Outcome.Failed(new StoreException(
                     StoreException.Kind.CLOSED, "the store in " + directory() + " has been closed")));
         } else {
-            sequencer.submit(CommandCopy.of(command), durability, callback);
+            sequencer.submit(command, durability, callback);
         }
     }
 

@@ -399,6 +399,17 @@ class EmbeddedStoreTest {
     }
 
     @Test
+    void aBatchThatIsLargerThanTheHeapIsRefusedWithoutACopy() {
+        try (EmbeddedStore store = open()) {
+            byte[] shared = new byte[1 << 18];
+            WriteBatch batch = new WriteBatch();
+            IntStream.range(0, 200_000).forEach(i -> batch.put(bytes("k" + i), shared));
+
+            assertThat(kindOf(() -> store.write(batch, Durability.MAJORITY))).isEqualTo(StoreException.Kind.TOO_LARGE);
+        }
+    }
+
+    @Test
     void aStoreThatCannotWriteGoesByItsClock() {
         try (EmbeddedStore store = open()) {
             store.put(KEY, KEY, Duration.ofHours(1));
