@@ -18,12 +18,12 @@ public final class CacheUpdates {
     }
 
     /**
-     * Reports entries before they become visible.
+     * Reports the new entries before they become visible.
      *
-     * @param first the number of entries that were reported before
      * @param version number of a version that has the memtable
      */
-    public void report(Memtable memtable, int first, long version) {
+    public void report(Memtable memtable, long version) {
+        int first = memtable.reported;
         int end = memtable.entries();
         if (first == end) {
             return;
@@ -36,6 +36,7 @@ public final class CacheUpdates {
                 update(nodes, count, version);
             }
         }
+        memtable.reported = end;
     }
 
     /** Collects the arrivals whose keys the cache may have, and returns their number. */

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * keys, and a {@link SkipList} gives their order.
  *
  * <p><b>Hash table.</b> A bucket is one word. It has the newest node of its keys, which leads to the earlier ones, and
- * a filter with three bits for each key. So a key that the memtable does not have mostly costs one cache miss.
+ * a filter with three bits for each key. So a key that the memtable does not have mostly costs one cache miss. Lookups
+ * of other keys skip the versions of a key that is written often. A lookup never links, and takes no lock.
  *
  * <p><b>Order.</b> Sorting many nodes costs much less than searching the place of each. So new nodes are linked only
  * when a cursor needs them, which is often that of the flush. While clients use the order, the thread that adds links
@@ -36,8 +37,14 @@ public final class Memtable {
     /** Bytes of memory for each bucket. */
     private static final int BUCKET_BYTES = 512;
 
-    /** After so many nodes of a bucket, a lookup uses the skip list. Such a bucket has many versions of a key. */
-    private static final int BUCKET_NODES_MAX = 128;
+    /** After so many nodes of a bucket, a lookup goes on in the skip list as soon as that has the remaining ones. */
+    private static final int PASSED_NODES = 32;
+
+    /** A lookup that has to pass so many nodes counts as a use of the order. */
+    private static final int PASSED_NODES_SLOW = 1 << 12;
+
+    /** A node whose address is so much lower is probably still in the processor's cache. */
+    private static final int RECENT_ADDRESSES = 1 << 15;
 
     /** Upper limit of range tombstones. Adding one copies all of them. */
     private static final int MAX_RANGE_TOMBSTONES = 8192;
@@ -57,6 +64,9 @@ public final class Memtable {
     private long seed = 0x9E3779B97F4A7C15L;
     private int count;
     private int rowCount;
+
+    /** The number of entries that {@link CacheUpdates} has reported. For the thread that adds. */
+    int reported;
 
     /** The counters are set with release semantics. A volatile write would wait for the cache misses of the node. */
     private final AtomicInteger entries = new AtomicInteger();
@@ -149,7 +159,12 @@ public final class Memtable {
         long hash = BloomFilter.hash(indexKey, keyLength);
         long bucket = buckets[bucket(hash)];
         nodes.setContents(node, indexKey, keyLength, valueLength, value, valueOffset, deadlineMicros);
-        nodes.setFields(node, height, kind, revision, position, checksum, flags, (int) bucket);
+        nodes.setFields(node, height, kind, revision, position, checksum, flags);
+        int previous = (int) bucket;
+        boolean repeats = previous != 0
+                && node - previous < RECENT_ADDRESSES
+                && nodes.compareKey(previous, indexKey, keyLength) == 0;
+        nodes.setBucketLinks(node, previous, repeats ? nodes.other(previous) : previous);
         nodes.setArrival(count, digests.of(indexKey, keyLength) << Nodes.ADDRESS_BITS | node);
         used = end;
         entries.setRelease(++count);
@@ -237,19 +252,22 @@ public final class Memtable {
      */
     public @Nullable IndexEntry get(byte[] indexKey, long hash, long maxRevision) {
         int node = candidate(hash);
-        for (int passed = 0; node != 0; node = nodes.previous(node)) {
-            if (nodes.revision(node) <= maxRevision && nodes.compareKey(node, indexKey, indexKey.length) == 0) {
+        for (int passed = 0; node != 0; passed++) {
+            boolean same = nodes.compareKey(node, indexKey, indexKey.length) == 0;
+            if (same && nodes.revision(node) <= maxRevision) {
                 return nodes.entry(node, true);
-            } else if (++passed == BUCKET_NODES_MAX) {
+            } else if (passed >= PASSED_NODES && list.has(node)) {
                 return search(indexKey, maxRevision);
+            } else if (passed == PASSED_NODES_SLOW) {
+                keepOrdered();
             }
+            node = same ? nodes.previous(node) : nodes.other(node);
         }
         return null;
     }
 
     private @Nullable IndexEntry search(byte[] indexKey, long maxRevision) {
-        int node = order().findCeiling(indexKey, indexKey.length, maxRevision);
-        keepOrdered();
+        int node = list.findCeiling(indexKey, indexKey.length, maxRevision);
         return node != 0 && nodes.compareKey(node, indexKey, indexKey.length) == 0 ? nodes.entry(node, true) : null;
     }
 
@@ -262,8 +280,8 @@ public final class Memtable {
     }
 
     /**
-     * Has the next batches linked at their end, since a client uses the order. Called after that use, so that the
-     * thread that adds does not wait for all earlier nodes.
+     * Has the next batches linked at their end, since a client uses the order. A cursor calls this after its seek, so
+     * that the thread that adds does not wait for all earlier nodes.
      */
     public void keepOrdered() {
         int until = entries() + UNLINKED_MAX;

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * 29  u8   how many links there are
  * 30  u8   flags: 2 if the key has a deadline, 16 if the value has attributes; 1 byte not used
  * 32  u32  the previous node of the same bucket
- * 36       index key, inline value, u64 deadline if flag 2
+ * 36  u32  the same, or an earlier one if the nodes in between have the key of this one
+ * 40       index key, inline value, u64 deadline if flag 2
  * </pre>
  *
  * <p>A link has the {@linkplain KeyDigests digest} of a node's key (37 bits with a sign), and its address (27 bits).
@@ -39,7 +40,7 @@ final class Nodes {
     static final int HEAD = MAX_HEIGHT;
 
     /** Size of a node without its links, key and value. */
-    static final int FIELD_BYTES = 36;
+    static final int FIELD_BYTES = 40;
 
     private static final int KEY_LENGTH = 8;
     private static final int VALUE_LENGTH = 12;
@@ -49,6 +50,7 @@ final class Nodes {
     private static final int HEIGHT = 29;
     private static final int FLAGS = 30;
     private static final int PREVIOUS = 32;
+    private static final int OTHER = 36;
     private static final int KEY = FIELD_BYTES;
 
     /** A buffer is several times faster than a segment until the JVM has optimized the code, which takes less time. */
@@ -71,15 +73,17 @@ final class Nodes {
 
     // ---- Fields ----
 
-    void setFields(
-            int node, int height, byte kind, long revision, long position, int checksum, int flags, int previous) {
+    void setFields(int node, int height, byte kind, long revision, long position, int checksum, int flags) {
         int at = 8 * node;
         buffer.putLong(at, revision)
                 .putLong(at + POSITION, position)
                 .putLong(
                         at + CHECKSUM,
-                        (checksum & 0xffffffffL) | (kind & 0xffL) << 32 | (long) height << 40 | (long) flags << 48)
-                .putInt(at + PREVIOUS, previous);
+                        (checksum & 0xffffffffL) | (kind & 0xffL) << 32 | (long) height << 40 | (long) flags << 48);
+    }
+
+    void setBucketLinks(int node, int previous, int other) {
+        buffer.putLong(8 * node + PREVIOUS, previous | (long) other << 32);
     }
 
     /** @param value a buffer with the value, or null if the node does not hold it */
@@ -116,6 +120,11 @@ final class Nodes {
 
     int previous(int node) {
         return buffer.getInt(8 * node + PREVIOUS);
+    }
+
+    /** The next node of the bucket that may have another key, or 0. */
+    int other(int node) {
+        return buffer.getInt(8 * node + OTHER);
     }
 
     int keyLength(int node) {

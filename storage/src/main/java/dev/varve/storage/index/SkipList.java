@@ -51,6 +51,12 @@ final class SkipList {
         return linked;
     }
 
+    /** True if a node and all earlier ones are linked. */
+    boolean has(int node) {
+        int count = linked;
+        return count > 0 && node <= Nodes.address(nodes.arrival(count - 1));
+    }
+
     // ---- Linking ----
 
     /** Returns when the first arrivals are linked, by this thread or by another one. */
@@ -153,18 +159,22 @@ final class SkipList {
                 : link < other;
     }
 
-    /** Inserts a node after {@link #path}, and returns its height. */
+    /**
+     * Inserts a node after {@link #path}, and returns its height. The node may be linked already, if a thread has run
+     * out of stack while it linked.
+     */
     private int insert(long link) {
         int node = Nodes.address(link);
         int height = nodes.height(node);
-        for (int level = 0; level < height; level++) {
-            nodes.setLink(node, level, nodes.link(path[level], level));
-        }
-        for (int level = 0; level < height; level++) {
-            VarHandle.releaseFence();
-            nodes.setLink(path[level], level, link);
-        }
         levels = Math.max(levels, height);
+        for (int level = 0; level < height; level++) {
+            long next = nodes.link(path[level], level);
+            if (next != link) {
+                nodes.setLink(node, level, next);
+                VarHandle.releaseFence();
+                nodes.setLink(path[level], level, link);
+            }
+        }
         return height;
     }
 

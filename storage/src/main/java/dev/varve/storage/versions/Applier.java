@@ -52,9 +52,6 @@ public final class Applier {
     /** Number of changes that no frozen memtable or table covers. Threads see it like {@link #coveredBytes}. */
     private int coveredRecords;
 
-    /** The number of entries of the active memtable whose batch has ended. */
-    private int batchedEntries;
-
     /** False as long as neither a table nor a memtable has had a row of a collection. */
     private boolean mayHaveRows;
 
@@ -136,8 +133,7 @@ public final class Applier {
     /** Prepares the new entries of the memtable for their readers. */
     private void endBatch() {
         Version version = versions.current();
-        updates.report(version.active(), batchedEntries, version.number());
-        batchedEntries = version.active().entries();
+        updates.report(version.active(), version.number());
         version.active().endBatch();
     }
 
@@ -362,7 +358,6 @@ public final class Applier {
                         through.configuration(),
                         through.configurationIndex()),
                 entryBytes);
-        batchedEntries = 0;
         coveredBytes = 0;
         coveredRecords = 0;
         onFreeze.run();

@@ -130,7 +130,7 @@ class MemtableTest {
     }
 
     @Test
-    void lookupsNeedNoOrderUnlessAKeyHasManyNewerVersions() {
+    void lookupsNeverLinkAndOnlyALongOneAsksForTheOrder() {
         SkipList list = memtable.order();
         for (int revision = 1; revision <= 3_000; revision++) {
             put("key" + revision % 1_000, revision, "v" + revision);
@@ -143,12 +143,29 @@ class MemtableTest {
         }
         assertThat(list.linked()).isZero();
 
-        for (int revision = 3_001; revision <= 4_000; revision++) {
+        for (int revision = 3_001; revision <= 8_000; revision++) {
             put("key7", revision, "v" + revision);
         }
+        for (int i = 1_000; i < 300_000; i++) {
+            assertThat(get("key" + i, Long.MAX_VALUE)).isEqualTo("nothing");
+        }
+        assertThat(get("key7", 7_000)).isEqualTo("v7000");
+        memtable.endBatch();
+        assertThat(list.linked())
+                .as("other keys of the bucket skip its versions")
+                .isZero();
+
+        assertThat(get("key7", 3_000)).isEqualTo("v2007");
+        assertThat(list.linked()).isZero();
+        memtable.endBatch();
+        assertThat(list.linked()).isEqualTo(8_000);
+
+        for (int revision = 8_001; revision <= 8_100; revision++) {
+            put("key7", revision, "v" + revision);
+        }
+        assertThat(get("key7", 8_001)).isEqualTo("v8001");
         assertThat(get("key7", 3_000)).isEqualTo("v2007");
         assertThat(get("key7", 6)).isEqualTo("nothing");
-        assertThat(list.linked()).isEqualTo(4_000);
     }
 
     @Test
@@ -169,6 +186,26 @@ class MemtableTest {
         next.endBatch();
         assertThat(cursor.seekBefore(null)).isTrue();
         assertThat(text(cursor)).startsWith("last@");
+    }
+
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void nodesThatWereLinkedHalfwayCanBeLinkedAgain() throws IOException {
+        for (int i = 0; i < 1_000; i++) {
+            put("key" + i * 7 % 500, i, "v");
+        }
+        List<String> all = ascending(memtable);
+        Nodes nodes = memtable.nodes();
+        for (int step : new int[] {1_000, 10}) {
+            long first = nodes.link(Nodes.HEAD, 0);
+            SkipList again = new SkipList(nodes, KeyDigests.PLAIN);
+            nodes.setLink(Nodes.HEAD, 0, first); // It finds the nodes linked, but only on the lowest level.
+            for (int count = step; count <= 1_000; count += step) {
+                again.link(count);
+            }
+
+            assertThat(ascending(memtable)).isEqualTo(all);
+        }
     }
 
     @Test
