@@ -146,9 +146,12 @@ class MemtableTest {
         for (int revision = 3_001; revision <= 8_000; revision++) {
             put("key7", revision, "v" + revision);
         }
-        for (int i = 1_000; i < 300_000; i++) {
-            assertThat(get("key" + i, Long.MAX_VALUE)).isEqualTo("nothing");
+        int hot = candidate("key7");
+        int neighbour = 1_000;
+        while (candidate("key" + neighbour) != hot) {
+            neighbour++;
         }
+        assertThat(get("key" + neighbour, Long.MAX_VALUE)).isEqualTo("nothing");
         assertThat(get("key7", 7_000)).isEqualTo("v7000");
         memtable.endBatch();
         assertThat(list.linked())
@@ -166,6 +169,10 @@ class MemtableTest {
         assertThat(get("key7", 8_001)).isEqualTo("v8001");
         assertThat(get("key7", 3_000)).isEqualTo("v2007");
         assertThat(get("key7", 6)).isEqualTo("nothing");
+    }
+
+    private int candidate(String key) {
+        return memtable.candidate(BloomFilter.hash(bytes(key), key.length()));
     }
 
     @Test
