@@ -38,6 +38,7 @@ public final class EventLoopContext {
 
     private final NetworkContext network;
     private final EventLoop eventLoop;
+    private final YieldingSelect select;
     private final LoopMetrics metrics = new LoopMetrics();
     private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
@@ -45,7 +46,8 @@ public final class EventLoopContext {
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
     private volatile @Nullable Future<?> ticks;
 
-    EventLoopContext(NetworkContext network, EventLoop eventLoop) {
+    EventLoopContext(NetworkContext network, EventLoop eventLoop, YieldingSelect select) {
+        this.select = select;
         this.network = network;
         this.eventLoop = eventLoop;
         this.traffic = network.traffic().newLoop();
@@ -159,6 +161,7 @@ public final class EventLoopContext {
             }
             answer = next;
         }
+        select.answered(answered.size());
         for (Connection connection : answered) {
             connection.guard(connection::sendAnswers);
         }

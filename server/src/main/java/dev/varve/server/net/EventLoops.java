@@ -10,12 +10,14 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.ThreadAwareExecutor;
 import java.net.InetSocketAddress;
+import java.nio.channels.spi.SelectorProvider;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -32,10 +34,13 @@ public final class EventLoops {
     private final EventLoop timer;
 
     /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
-    private static final class Handlers implements IoHandlerFactory {
+    private record Handlers(NetworkContext network, Map<Executor, YieldingSelect> selects) implements IoHandlerFactory {
         @Override
         public IoHandler newHandler(ThreadAwareExecutor executor) {
-            return NioIoHandler.newFactory().newHandler(executor);
+            YieldingSelect select = new YieldingSelect(network::now);
+            selects.put(executor, select);
+            return NioIoHandler.newFactory(SelectorProvider.provider(), () -> select)
+                    .newHandler(executor);
         }
 
         @Override
@@ -47,9 +52,12 @@ public final class EventLoops {
     /** Starts the threads. */
     public EventLoops(NetworkContext network, int count) {
         this.network = network;
-        group = new MultiThreadIoEventLoopGroup(count, new DefaultThreadFactory("varve-http", true), new Handlers());
+        Map<Executor, YieldingSelect> selects = new HashMap<>();
+        group = new MultiThreadIoEventLoopGroup(
+                count, new DefaultThreadFactory("varve-http", true), new Handlers(network, selects));
         for (EventExecutor executor : group) {
-            loops.put(executor, new EventLoopContext(network, (EventLoop) executor));
+            YieldingSelect select = Objects.requireNonNull(selects.get(executor));
+            loops.put(executor, new EventLoopContext(network, (EventLoop) executor, select));
         }
         loops.values().forEach(EventLoopContext::start);
         timer = loops.values().iterator().next().eventLoop();

@@ -2,6 +2,8 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.OwnedThread;
+import dev.varve.storage.io.ProcessorYield;
+import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -11,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +52,9 @@ public final class GroupCommit implements AutoCloseable {
      */
     private static final int SPINS = 1000;
 
+    /** After a group of so many writes, the syncer lets the threads that it has woken add to the next one. */
+    private static final int BUSY_WRITES = 4;
+
     private final Log log;
     private final Sink sink;
     private final long maxPendingBytes;
@@ -57,6 +63,7 @@ public final class GroupCommit implements AutoCloseable {
     private final Condition drained;
     private final OwnedThread syncer;
     private final OwnedThread forcer;
+    private final ProcessorYield others;
 
     /** The group that gathers writes. Guarded by the append lock. */
     private Group pending = new Group();
@@ -164,8 +171,9 @@ public final class GroupCommit implements AutoCloseable {
         private boolean force;
     }
 
-    GroupCommit(Log log, Sink sink, long maxPendingBytes) {
+    GroupCommit(Log log, Sink sink, long maxPendingBytes, Ticker ticker) {
         this.log = log;
+        this.others = new ProcessorYield(ticker::nanos);
         this.sink = sink;
         this.maxPendingBytes = maxPendingBytes;
         this.commitLock = log.commitLock();
@@ -402,20 +410,23 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     private void syncLoop() {
+        BooleanSupplier hasWrites = () -> pendingWrites > 0;
+        Runnable sleep = this::sleep;
+        boolean busy = false;
         while (true) {
             if (pendingWrites == 0) {
-                parked = true;
-                if (pendingWrites == 0) {
-                    if (closed) {
-                        return;
-                    }
-                    LockSupport.park(this);
+                if (closed) {
+                    return; // Closing commits what is left.
                 }
-                parked = false;
+                others.await(hasWrites, sleep);
                 continue;
+            }
+            if (busy) {
+                others.offer();
             }
             commitLock.lock();
             try {
+                busy = pendingWrites >= BUSY_WRITES;
                 commitPending();
             } catch (OutOfMemoryError e) {
                 LockSupport.parkNanos(1_000_000); // Nothing was taken. There may be memory at the next attempt.
@@ -423,6 +434,14 @@ public final class GroupCommit implements AutoCloseable {
                 commitLock.unlock();
             }
         }
+    }
+
+    private void sleep() {
+        parked = true;
+        if (pendingWrites == 0 && !closed) {
+            LockSupport.park(this);
+        }
+        parked = false;
     }
 
     private void forceLoop() {

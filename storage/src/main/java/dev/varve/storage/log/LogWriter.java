@@ -423,6 +423,10 @@ final class LogWriter {
         }
     }
 
+    Ticker ticker() {
+        return ticker;
+    }
+
     WaitLog diskWaits() {
         return diskWaits;
     }

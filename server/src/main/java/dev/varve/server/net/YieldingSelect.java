@@ -1,0 +1,45 @@
+package dev.varve.server.net;
+
+import dev.varve.storage.io.ProcessorYield;
+import io.netty.channel.SelectStrategy;
+import io.netty.util.IntSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Lets other threads run before an event loop with many writers looks for input. Mostly there is some by then, so the
+ * loop need not sleep and be woken. Used only on that loop.
+ */
+final class YieldingSelect implements SelectStrategy {
+
+    /** A loop that answers the writes of so many connections at once has many writers. */
+    private static final int CONNECTIONS_MIN = 4;
+
+    /** It then yields in so many rounds. */
+    private static final int ROUNDS = 16;
+
+    private final ProcessorYield others;
+    private int rounds;
+
+    YieldingSelect(LongSupplier ticker) {
+        this.others = new ProcessorYield(ticker);
+    }
+
+    /** Notes that writes of some connections were answered together. */
+    void answered(int connections) {
+        if (connections >= CONNECTIONS_MIN) {
+            rounds = ROUNDS;
+        }
+    }
+
+    @Override
+    public int calculateStrategy(IntSupplier selectNow, boolean hasTasks) throws Exception {
+        if (hasTasks) {
+            return selectNow.get();
+        }
+        if (rounds > 0) {
+            rounds--;
+            others.offer();
+        }
+        return SELECT;
+    }
+}
