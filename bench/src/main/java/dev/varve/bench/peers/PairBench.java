@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -38,7 +39,7 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "",
-            "Each pair has two new servers, which take turns. Another one is started and measured first in each pair."
+            "Each pair has two new servers, which take turns, also in the warm-up. Another one is first in each pair."
                     + " The load has 64 clients, 100,000 keys and values of 256 bytes. Ratios are taken within a pair,"
                     + " and the median of the pairs is reported. A server is killed right after 50,000 SETs.",
             "Each workload first runs for a second that does not count. Its time then counts until its server is idle."
@@ -186,10 +187,10 @@ public final class PairBench implements Callable<Integer> {
         List<Build> builds = new ArrayList<>();
         try {
             for (String title : number % 2 == 0 ? BUILDS : BUILDS.reversed()) {
-                steps.say(pair + title + ", warm-up");
                 builds.add(start(processes, title));
-                warmUp(builds.getLast());
             }
+            steps.say(pair + "warm-up");
+            warmUp(builds);
             for (Row row : measured()) {
                 cpuMicros(row.load(), builds).forEach((title, micros) -> {
                     steps.say(pair + title + ", " + row.title() + ": " + Report.decimal(micros));
@@ -241,16 +242,21 @@ public final class PairBench implements Callable<Integer> {
         return new Build(title, process, wrk, new RedisLoad(processes, process, KeySpace.KEYS, List.of()));
     }
 
-    private void warmUp(Build build) {
-        RedisFill fill = new RedisFill(build.process().port());
-        fill.httpKeys();
-        fill.strings(KeySpace.KEYS);
+    /** The builds take turns. Otherwise only the first one would have time for its background work. */
+    private void warmUp(List<Build> builds) {
+        for (Build build : builds) {
+            RedisFill fill = new RedisFill(build.process().port());
+            fill.httpKeys();
+            fill.strings(KeySpace.KEYS);
+        }
         for (int i = 0; i < warmUps; i++) {
             for (Row row : ROWS) {
-                var _ = row.load().run(build, 1);
+                for (Build build : i % 2 == 0 ? builds : builds.reversed()) {
+                    var _ = row.load().run(build, 1);
+                }
             }
         }
-        build.process().awaitIdle();
+        builds.forEach(build -> build.process().awaitIdle());
     }
 
     private List<String> markdown(Report report, Results results) {
@@ -271,7 +277,7 @@ public final class PairBench implements Callable<Integer> {
                         title,
                         Report.decimal(results.median(others)),
                         Report.decimal(results.median(ours)),
-                        Report.decimal(Results.median(ratios)),
+                        String.format(Locale.ROOT, "%.3f", Results.median(ratios)),
                         Report.decimal(ratios[0]),
                         Report.decimal(ratios[ratios.length - 1]));
     }
