@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -92,7 +93,7 @@ public final class Applier {
 
     /** How far the log has been applied. */
     public Applied applied() {
-        return applied.get();
+        return Objects.requireNonNull(applied.get());
     }
 
     /** How full the active memtable is, by the limit that it is closest to: 0 to about 1. */
