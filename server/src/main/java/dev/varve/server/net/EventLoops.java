@@ -20,6 +20,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /**
  * The event loops of a server. They own all its ports, run their connections, and provide a timer. Two steps close
@@ -34,10 +35,11 @@ public final class EventLoops {
     private final EventLoop timer;
 
     /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
-    private record Handlers(NetworkContext network, Map<Executor, YieldingSelect> selects) implements IoHandlerFactory {
+    private record Handlers(Supplier<Runnable> yields, Map<Executor, YieldingSelect> selects)
+            implements IoHandlerFactory {
         @Override
         public IoHandler newHandler(ThreadAwareExecutor executor) {
-            YieldingSelect select = new YieldingSelect(network::now);
+            YieldingSelect select = new YieldingSelect(yields.get());
             selects.put(executor, select);
             return NioIoHandler.newFactory(SelectorProvider.provider(), () -> select)
                     .newHandler(executor);
@@ -49,12 +51,16 @@ public final class EventLoops {
         }
     }
 
-    /** Starts the threads. */
-    public EventLoops(NetworkContext network, int count) {
+    /**
+     * Starts the threads.
+     *
+     * @param yields creates, for each loop, the action that lets other threads run first
+     */
+    public EventLoops(NetworkContext network, int count, Supplier<Runnable> yields) {
         this.network = network;
         Map<Executor, YieldingSelect> selects = new HashMap<>();
         group = new MultiThreadIoEventLoopGroup(
-                count, new DefaultThreadFactory("varve-http", true), new Handlers(network, selects));
+                count, new DefaultThreadFactory("varve-http", true), new Handlers(yields, selects));
         for (EventExecutor executor : group) {
             YieldingSelect select = Objects.requireNonNull(selects.get(executor));
             loops.put(executor, new EventLoopContext(network, (EventLoop) executor, select));

@@ -1,9 +1,7 @@
 package dev.varve.server.net;
 
-import dev.varve.storage.io.ProcessorYield;
 import io.netty.channel.SelectStrategy;
 import io.netty.util.IntSupplier;
-import java.util.function.LongSupplier;
 
 /**
  * Lets other threads run before an event loop with many writers looks for input. Mostly there is some by then, so the
@@ -17,11 +15,11 @@ final class YieldingSelect implements SelectStrategy {
     /** It then yields in so many rounds. */
     private static final int ROUNDS = 16;
 
-    private final ProcessorYield others;
+    private final Runnable yieldToOthers;
     private int rounds;
 
-    YieldingSelect(LongSupplier ticker) {
-        this.others = new ProcessorYield(ticker);
+    YieldingSelect(Runnable yieldToOthers) {
+        this.yieldToOthers = yieldToOthers;
     }
 
     /** Notes that writes of some connections were answered together. */
@@ -38,7 +36,7 @@ final class YieldingSelect implements SelectStrategy {
         }
         if (rounds > 0) {
             rounds--;
-            others.offer();
+            yieldToOthers.run();
         }
         return SELECT;
     }

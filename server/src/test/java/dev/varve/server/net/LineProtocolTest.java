@@ -46,7 +46,7 @@ class LineProtocolTest {
             2,
             System::nanoTime,
             InstantSource.system());
-    private final EventLoops loops = new EventLoops(network, 1);
+    private final EventLoops loops = new EventLoops(network, 1, () -> Thread::yield);
     private Port port;
 
     @BeforeEach
