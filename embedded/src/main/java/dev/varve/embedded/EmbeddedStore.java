@@ -6,6 +6,7 @@ import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
+import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.Cursor;
@@ -35,6 +36,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -74,6 +76,11 @@ public final class EmbeddedStore extends Store {
     /** The sequencer never has so many commands in flight. */
     private static final int READS_MAX = 1 << 20;
 
+    /** The copies of all blocking writers have no more bytes than the sequencer admits. */
+    private static final int COPIED_BYTES_MAX =
+            Math.toIntExact(SequencerLimits.defaults().maxBytes());
+
+    private final Semaphore copiedBytes = new Semaphore(COPIED_BYTES_MAX, /* fair= */ true);
     private final ReadThreads reads = new ReadThreads(READS_MAX);
     private final AnswerThread answers = new AnswerThread();
     private final LocalSequencer sequencer;
@@ -137,7 +144,7 @@ public final class EmbeddedStore extends Store {
 
     /** Makes changes if all conditions hold, and waits until they are visible and as durable as asked. */
     public UpdateResult update(Update update, Durability durability) {
-        return await(CommandCopy.of(update.command(), options()), durability);
+        return await(update.command(), durability);
     }
 
     /** Like {@link #update(Update, Durability)}, without waiting. The future fails with a {@link StoreException}. */
@@ -162,7 +169,7 @@ public final class EmbeddedStore extends Store {
     @Override
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {
         submit(
-                command(batch),
+                CommandCopy.of(command(batch), options()),
                 durability,
                 outcome -> answers.execute(() -> {
                     if (outcome instanceof Outcome.Committed done) {
@@ -173,10 +180,8 @@ public final class EmbeddedStore extends Store {
                 }));
     }
 
-    private Command command(WriteBatch batch) {
-        Command command =
-                new Command(List.of(), batch, List.of(), Command.OnFailure.ABORT, 0, null, Sender.SYSTEM, null);
-        return CommandCopy.of(command, options());
+    private static Command command(WriteBatch batch) {
+        return new Command(List.of(), batch, List.of(), Command.OnFailure.ABORT, 0, null, Sender.SYSTEM, null);
     }
 
     private void submit(Command command, Durability durability, Consumer<Outcome> callback) {
@@ -188,8 +193,18 @@ public final class EmbeddedStore extends Store {
         }
     }
 
-    /** Carries out a command. While too many are in flight, nothing is written, and the caller waits. */
+    /** Carries out a command. While too many are in flight, nothing is copied or written, and the caller waits. */
     private UpdateResult await(Command command, Durability durability) {
+        int bytes = (int) Math.min(command.sizeBytes(), COPIED_BYTES_MAX);
+        copiedBytes.acquireUninterruptibly(bytes);
+        try {
+            return awaitCopy(CommandCopy.of(command, options()), durability);
+        } finally {
+            copiedBytes.release(bytes);
+        }
+    }
+
+    private UpdateResult awaitCopy(Command command, Durability durability) {
         while (true) {
             CompletableFuture<UpdateResult> done = new CompletableFuture<>();
             submit(command, durability, outcome -> complete(done, command, outcome));

@@ -8,6 +8,7 @@ import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
+import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
@@ -43,6 +44,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -469,6 +471,34 @@ class EmbeddedStoreTest {
                 .submit();
         stalled.join();
         return () -> released.complete(true);
+    }
+
+    /** A value that changes while its writers wait shows how many of them have made their copy. */
+    @Test
+    void writersThatWaitForASlowDiskHoldALimitedNumberOfCopies() throws InterruptedException {
+        try (EmbeddedStore store = open()) {
+            byte[] shared = new byte[1 << 18];
+            long fitting = SequencerLimits.defaults().maxBytes() / shared.length;
+            Runnable release = stall(store);
+            List<Thread> writers = LongStream.range(0, fitting + 20)
+                    .mapToObj(i -> Thread.ofVirtual().start(() -> store.put(bytes("k" + i), shared)))
+                    .toList();
+            for (Thread writer : writers) {
+                while (writer.getState() == Thread.State.RUNNABLE) {
+                    Thread.yield();
+                }
+            }
+            shared[0] = 1;
+            release.run();
+            for (Thread writer : writers) {
+                writer.join();
+            }
+
+            assertThat(IntStream.range(0, writers.size())
+                            .filter(i -> Objects.requireNonNull(store.get(bytes("k" + i)))[0] == 0)
+                            .count())
+                    .isBetween(1L, fitting);
+        }
     }
 
     @Test
