@@ -76,6 +76,9 @@ public final class GroupCommit implements AutoCloseable {
     /** Number of writes in {@link #pending}. Written under the append lock; the syncer reads it before it parks. */
     private volatile int pendingWrites;
 
+    /** True if the syncer was asked for a commit. It polls for that, and not for writes that their writers commit. */
+    private volatile boolean handedOver;
+
     private volatile boolean parked;
     private volatile boolean forceDue;
     private volatile boolean closed;
@@ -404,16 +407,20 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     private void wakeSyncer() {
+        if (!handedOver) {
+            handedOver = true;
+        }
         if (parked) {
             syncer.wake();
         }
     }
 
     private void syncLoop() {
-        BooleanSupplier hasWrites = () -> pendingWrites > 0;
+        BooleanSupplier hasWrites = () -> handedOver;
         Runnable sleep = this::sleep;
         boolean busy = false;
         while (true) {
+            handedOver = false;
             if (pendingWrites == 0) {
                 if (closed) {
                     return; // Closing commits what is left.
