@@ -203,7 +203,7 @@ final class Overlay {
 
     /** Removes a write that has ended. If it was committed, the applied state includes it now. */
     void forget(PendingCommand write) {
-        if (write.inOverlay && write.written.length == 0) {
+        if (write.inOverlay && write.isPlain() && write.written.length == 0) {
             deferred.remove(write); // Writes end in order, so it is the first one.
         }
         for (HeldKey held : write.written) {
