@@ -26,8 +26,6 @@ public final class VersionSet {
 
     private static final Logger logger = LoggerFactory.getLogger(VersionSet.class);
 
-    private static final int MEMORIES_KEPT = 2;
-
     private final int memtableBytes;
 
     /** Superseded versions that may be in use, oldest first. Guarded by this. */
@@ -42,8 +40,8 @@ public final class VersionSet {
     /** Number of versions before the current one. Guarded by this. */
     private long number;
 
-    /** Memory for the next memtables. Guarded by this. */
-    private final Deque<MemorySegment> memories = new ArrayDeque<>();
+    /** Memory for the next memtable. While flushes keep up, no more is needed. Guarded by this. */
+    private @Nullable MemorySegment spare;
 
     /**
      * Parked iterations over the current version, to be continued or reused. There are only a few, so that idle cursors
@@ -222,25 +220,29 @@ public final class VersionSet {
     }
 
     private synchronized MemorySegment newMemory(int bytes) {
-        MemorySegment memory = bytes > memtableBytes ? null : memories.poll();
+        MemorySegment memory = bytes > memtableBytes ? null : takeSpare();
         return memory != null ? memory : LazyMemory.allocate(bytes);
     }
 
-    /** Returns the memory that was kept for later memtables to the system. */
-    public void discardSpareMemory() {
-        List<MemorySegment> spare;
-        synchronized (this) {
-            spare = List.copyOf(memories);
-            memories.clear();
-        }
-        spare.forEach(LazyMemory::discard);
+    private synchronized @Nullable MemorySegment takeSpare() {
+        MemorySegment memory = spare;
+        spare = null;
+        return memory;
     }
 
-    /** Keeps memory for a later memtable; false if enough is kept. */
+    /** Returns the memory that was kept for the next memtable to the system. */
+    public void discardSpareMemory() {
+        MemorySegment memory = takeSpare();
+        if (memory != null) {
+            LazyMemory.discard(memory);
+        }
+    }
+
+    /** Keeps memory for the next memtable; false if it has some already. */
     private synchronized boolean recycle(MemorySegment memory) {
-        boolean kept = memories.size() < MEMORIES_KEPT && memory.byteSize() == memtableBytes;
+        boolean kept = spare == null && memory.byteSize() == memtableBytes;
         if (kept) {
-            memories.add(memory);
+            spare = memory;
         }
         return kept;
     }

@@ -238,7 +238,7 @@ class VersionSetTest {
             flush(frozen, "flushed");
         }
         assertThat(memtables.stream().map(memtable -> memtable.get(new byte[] {1}, 7) != null))
-                .containsExactly(true, true, false);
+                .containsExactly(true, false, false);
     }
 
     @Test
