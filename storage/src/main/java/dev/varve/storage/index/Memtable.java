@@ -7,6 +7,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -331,6 +332,16 @@ public final class Memtable {
 
     /** A cursor over the entries. It may or may not see entries that are added after a seek. */
     public IndexCursor cursor() {
-        return new MemtableCursor(this);
+        return new MemtableCursor(this, null);
+    }
+
+    /**
+     * Returns a cursor for a reader of one revision. It visits the newest version of each key up to that revision, and
+     * skips all but a few of the others.
+     *
+     * @param readRevision may change before a seek
+     */
+    public IndexCursor cursor(LongSupplier readRevision) {
+        return new MemtableCursor(this, readRevision);
     }
 }

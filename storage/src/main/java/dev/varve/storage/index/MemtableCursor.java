@@ -1,18 +1,26 @@
 package dev.varve.storage.index;
 
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Iterates over the entries of a memtable. Not thread-safe, but another thread may add entries meanwhile. */
 final class MemtableCursor implements IndexCursor {
 
+    /** After so many steps within one key, a search is likely to be shorter than the steps that are left. */
+    private static final int STEPS_MAX = 4;
+
     private final Memtable memtable;
     private final Nodes nodes;
     private final SkipList list;
+    private final @Nullable LongSupplier readRevision;
+    private int steps;
     private int node;
     private byte[] key = new byte[64];
     private int keyLength;
 
-    MemtableCursor(Memtable memtable) {
+    /** @param readRevision see {@link Memtable#cursor(LongSupplier)}; null to visit all versions */
+    MemtableCursor(Memtable memtable, @Nullable LongSupplier readRevision) {
+        this.readRevision = readRevision;
         this.memtable = memtable;
         this.nodes = memtable.nodes();
         this.list = memtable.order();
@@ -21,6 +29,7 @@ final class MemtableCursor implements IndexCursor {
     @Override
     public boolean seek(byte @Nullable [] indexKey) {
         memtable.order();
+        steps = 0;
         return at(
                 indexKey == null
                         ? list.next(Nodes.HEAD, 0)
@@ -30,12 +39,18 @@ final class MemtableCursor implements IndexCursor {
     @Override
     public boolean seekBefore(byte @Nullable [] indexKey) {
         memtable.order();
+        steps = 0;
         return at(indexKey == null ? list.findLast() : list.findLess(indexKey, indexKey.length, Long.MAX_VALUE));
     }
 
     @Override
     public boolean next() {
-        return at(list.next(node, 0));
+        int after = list.next(node, 0);
+        if (readRevision != null && staysLongInKey(after)) {
+            long read = readRevision.getAsLong();
+            after = list.findCeiling(key, keyLength, revision() > read ? read : Long.MIN_VALUE);
+        }
+        return at(after);
     }
 
     @Override
@@ -44,7 +59,19 @@ final class MemtableCursor implements IndexCursor {
         for (int next = list.next(before, 0); next != node; next = list.next(before, 0)) {
             before = next; // It has the same key and revision, and was added later.
         }
+        if (readRevision != null && staysLongInKey(before)) {
+            long read = readRevision.getAsLong();
+            int newest = revision() > read ? node : list.findCeiling(key, keyLength, read);
+            before = newest != node ? newest : list.findLess(key, keyLength, Long.MAX_VALUE);
+        }
         return at(before);
+    }
+
+    /** Counts a step to a node. True if it is one of many within the current key. */
+    private boolean staysLongInKey(int target) {
+        boolean stays = target != 0 && target != Nodes.HEAD && nodes.compareKey(target, key, keyLength) == 0;
+        steps = stays ? (steps + 1) % (STEPS_MAX + 1) : 0;
+        return stays && steps == 0;
     }
 
     private boolean at(int newNode) {

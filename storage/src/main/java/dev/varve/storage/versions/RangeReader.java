@@ -257,7 +257,7 @@ public final class RangeReader implements Closeable {
                 selective = ranges != null;
                 cursor = cursor(version);
             }
-            found = cursor.seek(start, end, ascending);
+            found = cursor.seek(start, end, ascending, revision);
             if (!isOfSystem()) {
                 version.active().keepOrdered();
             }
@@ -289,7 +289,7 @@ public final class RangeReader implements Closeable {
         return first;
     }
 
-    /** Background work reads such ranges, and can wait for the order of the memtable. */
+    /** Background work and the rare changes of users read such ranges. Both can wait for the order of the memtable. */
     private boolean isOfSystem() {
         return start != null && start.length > 0 && start[0] == Frames.SYSTEM;
     }

@@ -32,14 +32,15 @@ final class VersionCursor {
     private final Memtable active;
     private final List<LevelCursor> runs;
     private final IndexCursor entries;
+    private long revision;
 
     /** @param opener creates the cursors over tables */
     VersionCursor(Version version, LevelCursor.Opener opener) {
         this.active = version.active();
         this.runs = version.tables().cursors(opener);
         List<IndexCursor> sources = new ArrayList<>();
-        sources.add(active.cursor());
-        version.frozen().forEach(frozen -> sources.add(frozen.memtable().cursor()));
+        sources.add(active.cursor(() -> revision));
+        version.frozen().forEach(frozen -> sources.add(frozen.memtable().cursor(() -> revision)));
         sources.addAll(runs);
         this.entries = sources.size() == 1 ? sources.getFirst() : new MergingCursor(sources);
     }
@@ -50,9 +51,12 @@ final class VersionCursor {
      *
      * @param start first index key, or null for no bound
      * @param end end of the range, exclusive, or null for no bound
+     * @param readRevision versions that a reader of this revision does not see may be skipped
      * @return false if there is no entry. The entry may lie outside of the range
      */
-    boolean seek(byte @Nullable [] start, byte @Nullable [] end, boolean ascending) throws IOException {
+    boolean seek(byte @Nullable [] start, byte @Nullable [] end, boolean ascending, long readRevision)
+            throws IOException {
+        revision = readRevision;
         for (LevelCursor run : runs) {
             run.within(start, end);
         }

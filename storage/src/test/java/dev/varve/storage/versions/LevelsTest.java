@@ -188,7 +188,7 @@ class LevelsTest {
             boolean ascending = random.nextBoolean();
             int most = random.nextInt(12);
             StringBuilder walked = new StringBuilder();
-            boolean found = cursor.seek(from, to, ascending);
+            boolean found = cursor.seek(from, to, ascending, Long.MAX_VALUE);
             IndexCursor entries = cursor.entries();
             for (int n = 0; found && n < most; n++) {
                 walked.append((char) entries.keyBytes()[1])

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.index.EntryKind;
+import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.SegmentSet;
@@ -15,6 +16,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -238,6 +241,51 @@ class RangeReaderTest {
         versions.freeze(THROUGH, 0);
         put("k", 3, "behind the freeze");
         assertThat(both(null, null, 3)).containsExactly("k=behind the freeze");
+    }
+
+    @Test
+    void keysWithManyVersionsShowTheRightOneAtEachRevision() throws IOException {
+        Random random = new Random(1);
+        TreeMap<String, String> model = new TreeMap<>();
+        List<List<String>> expected = new ArrayList<>();
+        for (int revision = 1; revision <= 600; revision++) {
+            for (int changes = 1 + random.nextInt(8); changes > 0; changes--) {
+                String key = number(random.nextInt(1 + random.nextInt(30)));
+                if (random.nextInt(8) == 0) {
+                    delete(key, revision);
+                    model.remove(key);
+                } else {
+                    put(key, revision, revision + "." + changes);
+                    model.put(key, key + "=" + revision + "." + changes);
+                }
+            }
+            expected.add(List.copyOf(model.values()));
+            if (revision == 200) {
+                versions.freeze(THROUGH, 0);
+            }
+        }
+        for (int revision = 1; revision <= expected.size(); revision++) {
+            assertThat(both(null, null, revision)).isEqualTo(expected.get(revision - 1));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void fewVersionsOfAHotKeyAreVisited(boolean ascending) throws IOException {
+        put("a", 1, "v");
+        put("c", 1, "v");
+        for (int revision = 1; revision <= 10_000; revision++) {
+            put("b", revision, "v");
+        }
+        VersionCursor all = new VersionCursor(versions.current(), VersionCursor.REUSING);
+        IndexCursor cursor = all.entries();
+        List<Long> visited = new ArrayList<>();
+        for (boolean found = all.seek(null, null, ascending, 5_000);
+                found;
+                found = ascending ? cursor.next() : cursor.previous()) {
+            visited.add(cursor.revision());
+        }
+        assertThat(visited).contains(5_000L).startsWith(1L).endsWith(1L).hasSizeLessThan(20);
     }
 
     @Test
