@@ -485,7 +485,7 @@ class EmbeddedStoreTest {
                     .toList();
             for (Thread writer : writers) {
                 while (writer.getState() == Thread.State.RUNNABLE) {
-                    Thread.yield();
+                    LockSupport.parkNanos(100_000);
                 }
             }
             shared[0] = 1;

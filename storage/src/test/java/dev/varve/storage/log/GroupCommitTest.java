@@ -29,6 +29,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -122,7 +123,7 @@ class GroupCommitTest {
         try (GroupCommit commits = new GroupCommit(log, writes -> {}, Integer.MAX_VALUE, ticker)) {
             Thread syncer = started.join();
             while (syncer.getState() != Thread.State.WAITING) { // This first wait will seem short.
-                Thread.yield();
+                LockSupport.parkNanos(100_000);
             }
             submit(commits, (_, _) -> paused.set(true));
             polling.join();
@@ -135,11 +136,11 @@ class GroupCommitTest {
             commits.exclusively(() -> {
                 Thread.ofPlatform().start(unforced);
                 while (commits.pendingSize().writes() == 0) {
-                    Thread.yield();
+                    LockSupport.parkNanos(100_000);
                 }
                 resumed.complete(true);
                 while (!log.commitLock().hasQueuedThread(syncer)) {
-                    Thread.yield();
+                    LockSupport.parkNanos(100_000);
                 }
             });
             unforced.get();
