@@ -147,7 +147,8 @@ public record StoreOptions(
      * Divides memory among memtables, pending writes and the block cache. Each of the three memtables gets an eighth,
      * and so do pending writes, but neither gets more than by default. The cache gets the rest.
      *
-     * <p>The store also needs heap: 1.25 bytes for each key, and the data that it reads or merges at the moment.
+     * <p>The store also needs heap for the data that it reads or merges at the moment, and 1.25 bytes for each key. On
+     * Linux those are outside the heap.
      */
     public StoreOptions withMemory(long bytes) {
         int memtable = Math.clamp(bytes / MEMORY_PARTS, 64 * KIB, DEFAULTS.memtableBytes);

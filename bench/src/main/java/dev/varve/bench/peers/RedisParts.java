@@ -24,6 +24,9 @@ final class RedisParts {
     private static final int LOADED_MEBIBYTES_MAX = 300;
     private static final int IDLE_MEBIBYTES_MAX = 200;
 
+    /** Two JVMs never have exactly the same heap. One more byte for each key would exceed this ratio. */
+    private static final double SAME_HEAP_RATIO_MAX = 1.05;
+
     private final RedisRun run;
     private final int keys;
 
@@ -91,17 +94,26 @@ final class RedisParts {
             rounds.enter(few, RedisServer.VARVE, keys);
             rounds.enter(many, RedisServer.VARVE, 10 * keys);
             rounds.measure();
+            rounds.sample(LOADED, MEBIBYTES, process -> process.anonymousBytes() / MIB);
             rounds.sample(HEAP, MEBIBYTES, process -> process.liveHeapBytes() / MIB);
             List<String> table = rounds.table();
             table.add(rounds.row("heap after a collection, MiB", HEAP, MEBIBYTES));
-            List<Target> targets = workloads.stream()
-                    .map(workload -> new Target(
-                            workload.title() + ": time with ten times the keys",
-                            new Series(workload.id(), few, Series.PER_SECOND),
-                            List.of(new Series(workload.id(), many, Series.PER_SECOND)),
-                            Bound.AT_MOST,
-                            2))
-                    .toList();
+            table.add(rounds.row("anonymous memory, MiB", LOADED, MEBIBYTES));
+            List<Target> targets = new ArrayList<>();
+            for (RedisWorkload workload : workloads) {
+                targets.add(new Target(
+                        workload.title() + ": time with ten times the keys",
+                        new Series(workload.id(), few, Series.PER_SECOND),
+                        List.of(new Series(workload.id(), many, Series.PER_SECOND)),
+                        Bound.AT_MOST,
+                        2));
+            }
+            targets.add(new Target(
+                    "heap with ten times the keys",
+                    new Series(HEAP, many, MEBIBYTES),
+                    List.of(new Series(HEAP, few, MEBIBYTES)),
+                    Bound.AT_MOST,
+                    SAME_HEAP_RATIO_MAX));
             return new RedisSection(new Report(Map.of(), rounds.results(), targets), table, List.of());
         }
     }

@@ -471,7 +471,7 @@ public final class ServeCommand implements Callable<Integer> {
 
     /**
      * Of the memory an eighth is for requests, a quarter for the store; three eighths are the heap, which the launcher
-     * gave the JVM, and what is left is for the JVM itself: code, classes, stacks, and what its collector keeps.
+     * gave the JVM, and what is left is for the filters of tables and for the JVM itself.
      */
     private StoreOptions divideMemory(long bytes, StoreOptions store, ServerOptions.Builder builder) {
         Usage.unlessWithin("--memory", bytes, 1L, MEMORY_BYTES_MAX, Sizes::exact);

@@ -64,7 +64,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateMachine implements Closeable {
 
-    /** The filters of tables may take this part of the heap. */
+    /** The limit for the filters of tables is the maximum heap size divided by this number. */
     private static final int FILTERS_DIVISOR = 4;
 
     private final StoreDirectory directory;

@@ -157,7 +157,7 @@ public final class BlockCache {
 
     /**
      * @param bytes size of all frames together; if it is less than one frame, nothing is cached
-     * @param filterBytes heap for the filters of tables, which are kept outside the cache
+     * @param filterBytes memory for the filters of tables, which are kept outside the cache
      */
     public BlockCache(long bytes, long filterBytes) {
         this.filterBytesLeft = new AtomicLong(filterBytes);

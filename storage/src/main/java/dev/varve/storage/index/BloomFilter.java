@@ -2,6 +2,9 @@ package dev.varve.storage.index;
 
 import com.dynatrace.hash4j.hashing.Hasher64;
 import com.dynatrace.hash4j.hashing.Hashing;
+import dev.varve.storage.io.LazyMemory;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 
 /**
@@ -14,7 +17,7 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Block: high 32 bits of the key's XXH3 hash, scaled to n. Bits: the top 9 bits of {@code a}, where {@code a} starts
- * as the low 32 bits and grows with each probe by the hash's middle 32 bits, made odd. Immutable.
+ * as the low 32 bits and grows with each probe by the hash's middle 32 bits, made odd. Thread-safe.
  */
 public final class BloomFilter {
 
@@ -23,13 +26,14 @@ public final class BloomFilter {
     private static final int BLOCK_BYTES = 64;
     private static final Hasher64 HASHER = Hashing.xxh3_64();
 
-    private final byte[] blocks;
+    private final ByteBuffer blocks;
     private final int blockCount;
     private final int probes;
+    private volatile boolean discarded;
 
-    private BloomFilter(byte[] blocks, int probes) {
+    private BloomFilter(ByteBuffer blocks, int blockCount, int probes) {
         this.blocks = blocks;
-        this.blockCount = blocks.length / BLOCK_BYTES;
+        this.blockCount = blockCount;
         this.probes = probes;
     }
 
@@ -41,24 +45,22 @@ public final class BloomFilter {
     /** Builds and encodes the filter for the keys with these hashes. */
     public static ByteBuffer build(long[] hashes, int count) {
         int blockCount = (int) Math.max(1, ((long) count * BITS_PER_KEY + 8 * BLOCK_BYTES - 1) / (8 * BLOCK_BYTES));
-        BloomFilter filter = new BloomFilter(new byte[blockCount * BLOCK_BYTES], PROBES);
+        byte[] bytes = new byte[blockCount * BLOCK_BYTES + 1];
         for (int i = 0; i < count; i++) {
-            int block = filter.block(hashes[i]);
+            int block = block(hashes[i], blockCount);
             int a = (int) hashes[i];
             int step = step(hashes[i]);
             for (int probe = 0; probe < PROBES; probe++, a += step) {
                 int bit = a >>> 23;
-                filter.blocks[block + (bit >>> 3)] |= (byte) (1 << (bit & 7));
+                bytes[block + (bit >>> 3)] |= (byte) (1 << (bit & 7));
             }
         }
-        return ByteBuffer.allocate(filter.blocks.length + 1)
-                .put(filter.blocks)
-                .put((byte) PROBES)
-                .flip();
+        bytes[bytes.length - 1] = PROBES;
+        return ByteBuffer.wrap(bytes);
     }
 
     /**
-     * Reads a filter.
+     * Reads a filter in place. The bytes must not change afterwards.
      *
      * @throws IllegalArgumentException if the bytes are not a filter
      */
@@ -67,12 +69,33 @@ public final class BloomFilter {
         if (length < BLOCK_BYTES || length % BLOCK_BYTES != 0) {
             throw new IllegalArgumentException("a Bloom filter has an invalid size of " + (length + 1) + " bytes");
         }
-        byte[] blocks = new byte[length];
-        bytes.get(blocks);
-        return new BloomFilter(blocks, Byte.toUnsignedInt(bytes.get()));
+        ByteBuffer blocks = bytes.slice();
+        return new BloomFilter(blocks, length / BLOCK_BYTES, Byte.toUnsignedInt(blocks.get(length)));
     }
 
-    private int block(long hash) {
+    /**
+     * Returns a copy outside the heap, which its owner should {@link #discard}. Returns this filter on a system that
+     * cannot discard memory.
+     */
+    BloomFilter copyOffHeap() {
+        if (!LazyMemory.canDiscard()) {
+            return this;
+        }
+        int length = blockCount * BLOCK_BYTES;
+        ByteBuffer copy = LazyMemory.allocatePages(length).asByteBuffer().put(0, blocks, 0, length);
+        return new BloomFilter(copy, blockCount, probes);
+    }
+
+    /**
+     * Returns the memory of a {@linkplain #copyOffHeap copy} to the system. The garbage collector would do that late,
+     * since the copy takes almost no heap. Afterwards {@link #mayContain} still misses no key.
+     */
+    void discard() {
+        discarded = true;
+        LazyMemory.discard(MemorySegment.ofBuffer(blocks));
+    }
+
+    private static int block(long hash, int blockCount) {
         return (int) (((hash >>> 32) * blockCount) >>> 32) * BLOCK_BYTES;
     }
 
@@ -82,13 +105,14 @@ public final class BloomFilter {
 
     /** False if the table has no key with this hash. */
     public boolean mayContain(long hash) {
-        int block = block(hash);
+        int block = block(hash, blockCount);
         int a = (int) hash;
         int step = step(hash);
         for (int probe = 0; probe < probes; probe++, a += step) {
             int bit = a >>> 23;
-            if ((blocks[block + (bit >>> 3)] & (1 << (bit & 7))) == 0) {
-                return false;
+            if ((blocks.get(block + (bit >>> 3)) & (1 << (bit & 7))) == 0) {
+                VarHandle.acquireFence();
+                return discarded; // Discarded pages read as zero.
             }
         }
         return true;

@@ -172,7 +172,7 @@ public final class TableReader implements Closeable {
             return null;
         }
         try {
-            BloomFilter filter = BloomFilter.read(file.read(handle));
+            BloomFilter filter = BloomFilter.read(file.read(handle)).copyOffHeap();
             filterBytes = handle.length();
             return filter;
         } catch (IOException | RuntimeException | Error e) {
@@ -522,9 +522,12 @@ public final class TableReader implements Closeable {
 
     @Override
     public synchronized void close() throws IOException {
+        OpenTable table = loaded;
+        if (table != null && table.filter() != null) {
+            table.filter().discard();
+        }
         cache.giveBackFilter(filterBytes);
         filterBytes = 0;
-        OpenTable table = loaded;
         if (table != null) {
             table.blocks().close();
         }

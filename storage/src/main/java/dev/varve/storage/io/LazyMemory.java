@@ -32,6 +32,11 @@ public final class LazyMemory {
         return allocate(Math.ceilDiv(bytes, LARGEST_PAGE) * LARGEST_PAGE);
     }
 
+    /** Returns whether {@link #discard} has an effect on this system. */
+    public static boolean canDiscard() {
+        return LinuxCalls.instance() != null;
+    }
+
     /**
      * Returns the pages of unused memory to the system now, without waiting for the garbage collector.
      *

@@ -4,10 +4,15 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -42,6 +47,34 @@ class BloomFilterTest {
     void atMostOneAndAHalfPercentOfTheAbsentKeysAreNotRecognised() {
         BloomFilter filter = BloomFilter.read(BloomFilter.build(hashes(100_000, "key"), 100_000));
         assertThat(shareThatMayBeThere(filter, hashes(100_000, "absent"))).isBetween(0.005, 0.015);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 1_000, 100_000})
+    @EnabledOnOs(OS.LINUX)
+    void aCopyOutsideTheHeapGivesTheSameAnswersAndLosesNoKeyWhenItIsDiscarded(int count) {
+        long[] hashes = hashes(count, "key");
+        long[] absent = hashes(1_000, "absent");
+        ByteBuffer bytes = BloomFilter.build(hashes, count);
+        BloomFilter filter = BloomFilter.read(bytes);
+        double wrong = shareThatMayBeThere(filter, absent);
+        BloomFilter copy = filter.copyOffHeap();
+        Arrays.fill(bytes.array(), (byte) 0);
+        assertThat(shareThatMayBeThere(copy, hashes)).isEqualTo(1);
+        assertThat(shareThatMayBeThere(copy, absent)).isEqualTo(wrong);
+        copy.discard();
+        assertThat(shareThatMayBeThere(copy, hashes)).isEqualTo(1);
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void aCopyTakesAlmostNoHeap() {
+        BloomFilter filter = BloomFilter.read(BloomFilter.build(hashes(400_000, "key"), 400_000));
+        filter.copyOffHeap().discard(); // The first call loads classes.
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+        filter.copyOffHeap().discard();
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(50_000);
     }
 
     @Test

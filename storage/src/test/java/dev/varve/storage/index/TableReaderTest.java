@@ -107,6 +107,16 @@ class TableReaderTest {
         assertThat(cache.takeFilter(600)).as("all that was taken is given back").isTrue();
     }
 
+    @Test
+    void aClosedTableHasDiscardedItsFilterAndCallsNoKeyAbsent() throws IOException {
+        List<Row> rows = rows(400, 10);
+        TableReader table = table(rows);
+        assertThat(mayHold(table, key(1, 10))).isFalse();
+        table.close();
+        assertThat(mayHold(table, key(1, 10))).isTrue();
+        assertThat(mayHold(table, rows.getFirst().key)).isTrue();
+    }
+
     private static boolean mayHold(TableReader table, byte[] key) throws IOException {
         return table.mayHold(key, BloomFilter.hash(key, key.length));
     }
