@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.operations.Operation;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -9,7 +10,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 
-/** Reads the keys of a command on further threads, so that its slow run finds them in memory. Thread-safe. */
+/** Reads the keys of a command ahead, so that its run finds them in memory. Thread-safe. */
 final class Prefetch {
 
     /** The reads of one command overlap on so many threads. The other threads stay free for other commands. */
@@ -20,7 +21,21 @@ final class Prefetch {
 
     private Prefetch() {}
 
-    /** Starts the reads. The run itself reads the first part of the keys. */
+    /**
+     * Returns whether the only operation of a command needs the disk for its only key. The system has then usually
+     * started to read it. Never blocks.
+     */
+    static boolean isCold(Command command, StateReader state) {
+        boolean withValue = !command.operations().getFirst().keysWithValue().isEmpty();
+        try {
+            Stored found = state.keys().key(command.keys().getFirst(), withValue ? VALUE_BYTES_MAX : -1, true);
+            return found != null && found.isCold();
+        } catch (RuntimeException e) {
+            return false; // The run meets the same failure, and reports it.
+        }
+    }
+
+    /** Starts the reads for a slow run on further threads. The run itself reads the first part of the keys. */
     static void start(PendingCommand pending, StateReader state, Executor pool) {
         List<byte[]> keys = new ArrayList<>();
         Set<HeldKey> withValue = new HashSet<>();

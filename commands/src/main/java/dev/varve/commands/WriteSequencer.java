@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A quick run that misses its only key in memory has usually made the system start to read it. So the sender's event
  * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
- * command is spared two thread switches.
+ * command is spared two thread switches. Starting a read takes longer than a decision. So after a miss the next command
+ * {@linkplain Prefetch#isCold probes its key} before it takes the lock. If the key is cold, it skips its first run.
  *
  * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
  * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when
@@ -71,6 +72,9 @@ public final class WriteSequencer {
 
     /** Written under the lock. */
     private volatile Proposer proposer;
+
+    /** Whether the last command that could have a second quick run has missed its key in memory. Only a hint. */
+    private volatile boolean missesKeys;
 
     /** The failure for new commands while the sequencer is suspended, or null. */
     @GuardedBy("lock")
@@ -176,6 +180,9 @@ public final class WriteSequencer {
                 pending.encodeEarly(proposer);
                 if (command.operations().size() > 1) {
                     state.keys().expect(command.keys());
+                } else if (missesKeys && pending.mayProbe()) {
+                    pending.probedCold = Prefetch.isCold(command, state);
+                    missesKeys = pending.probedCold;
                 }
             } catch (StoreException e) {
                 callback.accept(new Outcome.Failed(e));
@@ -200,6 +207,7 @@ public final class WriteSequencer {
             if (suspended != null) {
                 outbox.tellLater(pending, new Outcome.Failed(suspended));
             } else if (!admission.enter(pending.sizeBytes)) {
+                missesKeys = false; // Refused commands should not keep the disk busy.
                 outbox.tellLater(pending, new Outcome.Failed(admission.overloaded()));
             } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
@@ -383,6 +391,9 @@ public final class WriteSequencer {
                                     + " times, since other writes used its keys; nothing was written"));
         } else if (!own && pending.hasOperations()) {
             startSlowRun(pending);
+        } else if (own && pending.probedCold && pending.runs == 0) {
+            pending.runs++;
+            awaitDisk(pending);
         } else {
             Run run = newRun(pending, false);
             run.run();
@@ -434,15 +445,23 @@ public final class WriteSequencer {
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
             case MEMORY -> waiting.awaitMemory(pending);
-            case DISK, THREAD -> {
+            case DISK -> awaitDisk(pending);
+            case THREAD -> {
                 waiting.enqueue(pending);
-                Executor loop = wait == PriorState.Wait.DISK ? pending.loopForSecondRun() : null;
-                if (loop == null) {
-                    startSlowRun(pending);
-                } else {
-                    outbox.add(() -> repeatOn(loop, pending));
-                }
+                startSlowRun(pending);
             }
+        }
+    }
+
+    @GuardedBy("lock")
+    private void awaitDisk(PendingCommand pending) {
+        waiting.enqueue(pending);
+        Executor loop = pending.loopForSecondRun();
+        if (loop == null) {
+            startSlowRun(pending);
+        } else {
+            missesKeys = true;
+            outbox.add(() -> repeatOn(loop, pending));
         }
     }
 

@@ -52,7 +52,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
 
     private record Applied(WriteCallback callback, long revision) {}
 
-    /** Runs before a call that is made under the sequencer's lock returns. */
+    /** Runs before a call returns that may be made under the sequencer's lock. */
     Runnable underLock = () -> {};
     /** Runs when a write has become visible. */
     Runnable whenApplied = () -> {};
