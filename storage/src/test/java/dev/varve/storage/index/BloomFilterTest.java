@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
@@ -59,7 +58,7 @@ class BloomFilterTest {
         BloomFilter filter = BloomFilter.read(bytes);
         double wrong = shareThatMayBeThere(filter, absent);
         BloomFilter copy = filter.copyOffHeap();
-        Arrays.fill(bytes.array(), (byte) 0);
+        bytes.put(0, new byte[bytes.limit()]);
         assertThat(shareThatMayBeThere(copy, hashes)).isEqualTo(1);
         assertThat(shareThatMayBeThere(copy, absent)).isEqualTo(wrong);
         copy.discard();
