@@ -18,6 +18,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class WriteSequencerTest {
 
@@ -78,16 +80,20 @@ final class WriteSequencerTest {
         assertThat(List.of(increment.committed, later.committed)).containsExactly(2L, 3L);
     }
 
-    @Test
-    void aKeyThatIsStillMissingIsReadByThePool() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aKeyThatIsStillMissingIsReadByThePool(boolean probed) {
         ManualExecutor loop = new ManualExecutor();
+        if (probed) {
+            missOnce(loop);
+        }
         log.setCold(A, true);
         Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
         loop.run(0);
         assertThat(List.of(loop.size(), coldReads.size())).containsExactly(0, 1);
         coldReads.runAll();
         log.commitAll();
-        assertThat(increment.committed).isEqualTo(1);
+        assertThat(increment.committed).isEqualTo(probed ? 2 : 1);
     }
 
     @Test
@@ -124,19 +130,6 @@ final class WriteSequencerTest {
         calls.set(0);
         submit(Commands.from(loop, Commands.increment(A, 1)));
         assertThat(calls.get()).as("a read and a write").isEqualTo(2);
-    }
-
-    @Test
-    void aKeyThatWasProbedAndIsStillMissingIsReadByThePool() {
-        ManualExecutor loop = new ManualExecutor();
-        missOnce(loop);
-        log.setCold(A, true);
-        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
-        loop.run(0);
-        assertThat(List.of(loop.size(), coldReads.size())).containsExactly(0, 1);
-        coldReads.runAll();
-        log.commitAll();
-        assertThat(increment.committed).isEqualTo(2);
     }
 
     @Test
