@@ -84,15 +84,27 @@ final class RedisProcess implements AutoCloseable {
 
     /** Returns the processor time of all its threads so far, in microseconds. */
     double cpuMicros() {
-        return process.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e3;
+        return cpuMicros(process);
+    }
+
+    private static double cpuMicros(Process server) {
+        return server.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e3;
     }
 
     /** Waits until the server has finished its flushes, merges and compilations, or for ten seconds. */
     void awaitIdle() {
-        double before = Double.NEGATIVE_INFINITY;
-        for (int i = 0; i < IDLE_LOOKS_MAX && cpuMicros() - before > IDLE_MICROS_MAX; i++) {
-            before = cpuMicros();
+        awaitIdle(process);
+    }
+
+    /** A server with a child is not idle: Valkey rewrites its log in a child process. */
+    static void awaitIdle(Process server) {
+        for (int i = 0; i < IDLE_LOOKS_MAX; i++) {
+            double before = cpuMicros(server);
             LockSupport.parkNanos(IDLE_LOOK_NANOS);
+            if (cpuMicros(server) - before <= IDLE_MICROS_MAX
+                    && server.children().findAny().isEmpty()) {
+                return;
+            }
         }
     }
 
