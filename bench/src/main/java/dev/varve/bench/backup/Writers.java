@@ -85,7 +85,7 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
         Copies.backUp(commands, "backup after puts");
         PutLoad.Interval with;
         long backups;
-        // The first backup is due within the load, but need not end in it. The second is due after the load.
+        // The first backup is due within the load, the second after it. The report counts those that end in it.
         String every = Math.ceilDiv(2 * seconds, 3) + "s";
         try (LimitedCommands.Running run =
                 commands.start("run with backups", "backup", "run", REPOSITORY, "--every", every)) {
