@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
@@ -87,30 +88,31 @@ public final class AccessControl {
      * @param secret what the client has sent in place of a secret, whatever it is; null if it has sent none
      * @param address the address of the client
      * @param sameMachine true if the client runs on this machine
+     * @param connection the tenant of the client while the server has no users
      * @throws ServiceException if the secret is not valid, or this node does not know all users yet
      */
-    public Caller caller(@Nullable String secret, String address, boolean sameMachine) {
+    public Caller caller(@Nullable String secret, String address, boolean sameMachine, Tenant connection) {
         if (secret != null && sameMachine && isAdminSecret(secret)) {
-            Caller administrator = new Caller(this, table(), ADMINISTRATOR, 0, 0, address);
+            Caller administrator = new Caller(this, table(), ADMINISTRATOR, 0, 0, address, connection);
             audit.done(administrator, "admin-secret", "", null);
             return administrator;
         }
         requireUsers();
         UserTable table = table(); // Read only now: an earlier one may lack what was awaited.
         if (secret == null || table.isEmpty()) {
-            return new Caller(this, table, secretRequired ? NOBODY : table.anonymous(), 0, 0, address);
+            return new Caller(this, table, secretRequired ? NOBODY : table.anonymous(), 0, 0, address, connection);
         }
         UserTable.Login login = Secret.isWellFormed(secret) ? table.find(secret, nowMicros()) : null;
         if (login == null) {
             throw unauthenticated();
         }
         return new Caller(
-                this, table, login.user(), login.secret().id(), login.secret().expiresMicros(), address);
+                this, table, login.user(), login.secret().id(), login.secret().expiresMicros(), address, connection);
     }
 
     /** The node itself as a caller, for reads that show nothing to a client. */
     Caller node() {
-        return new Caller(this, table(), ADMINISTRATOR, 0, 0, "");
+        return new Caller(this, table(), ADMINISTRATOR, 0, 0, "", Tenant.SYSTEM);
     }
 
     private void requireUsers() {
@@ -127,10 +129,10 @@ public final class AccessControl {
     /** Finds a caller again after users have changed or a secret has expired. */
     Caller again(Caller former) {
         if (former.name().equals(User.ADMIN_SECRET)) {
-            return new Caller(this, table(), ADMINISTRATOR, 0, 0, former.address());
+            return new Caller(this, table(), ADMINISTRATOR, 0, 0, former.address(), former.connection());
         }
         if (former.isAnonymous()) {
-            return caller(null, former.address(), false);
+            return caller(null, former.address(), false, former.connection());
         }
         requireUsers();
         UserTable table = table();
@@ -139,7 +141,8 @@ public final class AccessControl {
         if (user == null || secret == null) {
             throw unauthenticated();
         }
-        return new Caller(this, table, user, secret.id(), secret.expiresMicros(), former.address());
+        return new Caller(
+                this, table, user, secret.id(), secret.expiresMicros(), former.address(), former.connection());
     }
 
     /**

@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.SecretUses;
 import dev.varve.commands.users.User;
@@ -23,6 +24,7 @@ public final class Caller {
     private final long expiresMicros;
     private final String address;
     private final Sender sender;
+    private final Tenant connection;
     private final SecretUses.Use use;
 
     /**
@@ -30,15 +32,25 @@ public final class Caller {
      * @param secretId the id of the user's secret; 0 for the admin secret, and for a request without a secret
      * @param expiresMicros when that secret expires; 0 for never
      * @param address the address of the client
+     * @param connection the tenant of the client while the server has no users
      */
-    Caller(AccessControl access, UserTable table, User user, long secretId, long expiresMicros, String address) {
+    Caller(
+            AccessControl access,
+            UserTable table,
+            User user,
+            long secretId,
+            long expiresMicros,
+            String address,
+            Tenant connection) {
         this.access = access;
         this.table = table;
         this.user = user;
         this.secretId = secretId;
         this.expiresMicros = expiresMicros;
         this.address = address;
-        this.sender = new Sender(user.name(), table.revision(), secretId);
+        this.sender = new Sender(
+                user.name(), table.revision(), secretId, table.isEmpty() ? connection : Tenant.user(user.name()));
+        this.connection = connection;
         this.use = access.use(secretId);
     }
 
@@ -50,6 +62,15 @@ public final class Caller {
     /** The address of the client. */
     public String address() {
         return address;
+    }
+
+    /** Whose share of memory and threads the request uses: the user's, or without users that of the connection. */
+    public Tenant tenant() {
+        return sender.tenant();
+    }
+
+    Tenant connection() {
+        return connection;
     }
 
     /** True if the request has no secret. */

@@ -9,6 +9,7 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
@@ -82,7 +83,7 @@ class KeyValueServiceTest {
     }
 
     private Caller caller() {
-        return new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true);
+        return new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
     }
 
     private KeyValueService on(ServedStore any) {
@@ -385,8 +386,9 @@ class KeyValueServiceTest {
         String secret = Secret.generate(new Random(1));
         changeUser("ann"); // While there is no user, secrets are ignored.
         AccessControl access = new AccessControl(served, AUDIT, secret, false, false);
-        assertThat(access.caller(secret, "127.0.0.1", true).hasAdminSecret()).isTrue();
-        assertThatThrownBy(() -> access.caller(secret, "10.0.0.9", false))
+        assertThat(access.caller(secret, "127.0.0.1", true, Tenant.ANONYMOUS).hasAdminSecret())
+                .isTrue();
+        assertThatThrownBy(() -> access.caller(secret, "10.0.0.9", false, Tenant.ANONYMOUS))
                 .isInstanceOfSatisfying(
                         ServiceException.class,
                         refused -> assertThat(refused.kind()).isEqualTo(ServiceException.Kind.UNAUTHENTICATED));
@@ -408,7 +410,7 @@ class KeyValueServiceTest {
                 null,
                 false,
                 false);
-        Caller ann = lagging.caller(secret, "", false);
+        Caller ann = lagging.caller(secret, "", false, Tenant.ANONYMOUS);
         ann.require(Permission.ADMIN);
         CompletableFuture<ServiceException> ended = new CompletableFuture<>();
         lagging.confirmAdministrator(ann, Long.MAX_VALUE, ended::complete);

@@ -11,6 +11,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.storage.KeyRange;
@@ -106,7 +107,7 @@ class OperationsReadTest {
         served = new StandaloneStore(Store.open(directory, StoreOptions.defaults()), "a", Runnable::run);
         service = new KeyValueService(served, new ReadPool(Runnable::run, 10));
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
-        caller = new AccessControl(served, audit, null, false, false).caller(null, "127.0.0.1", true);
+        caller = new AccessControl(served, audit, null, false, false).caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
         write(new Script(view -> {
             Rows rows = view.create(KEY, KeyType.LIST);
             for (int i = 0; i < ROWS; i++) {

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.RemoteClient;
@@ -39,6 +40,11 @@ final class Authentication {
         return client;
     }
 
+    /** Whose share the connection uses now. */
+    Tenant tenant() {
+        return client.tenant(caller, server.access());
+    }
+
     /** The last user of the connection; null if there was none. */
     @Nullable
     Caller last() {
@@ -71,8 +77,11 @@ final class Authentication {
             return null;
         }
         caller = null;
-        Caller found =
-                access.caller(secret(authorization, access.ignoresSecrets()), client.address(), client.sameMachine());
+        Caller found = access.caller(
+                secret(authorization, access.ignoresSecrets()),
+                client.address(),
+                client.sameMachine(),
+                client.tenant());
         header = authorization;
         caller = found;
         return found;

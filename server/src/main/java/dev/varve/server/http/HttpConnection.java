@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
@@ -241,6 +242,11 @@ final class HttpConnection extends Connection {
     }
 
     // ---- What every protocol implements ----
+
+    @Override
+    public Tenant tenant() {
+        return authentication.tenant();
+    }
 
     @Override
     protected Intake intake() {

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.metrics.Protocol;
@@ -92,6 +93,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     }
 
     // ---- Implemented by each protocol ----
+
+    /** Returns whose share of memory and threads the connection uses now. It changes with the user. */
+    public abstract Tenant tenant();
 
     /** Returns the reader of this connection's requests. */
     protected abstract Intake intake();

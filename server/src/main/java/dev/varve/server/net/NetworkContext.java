@@ -1,11 +1,13 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.traffic.Traffic;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /** The state that the connections of all ports share. Thread-safe. */
@@ -18,6 +20,10 @@ public final class NetworkContext {
     private final AnonymousClients anonymousClients;
     private final Traffic traffic;
     private final AtomicInteger connections = new AtomicInteger();
+
+    /** Begins at the time of the start, so that the numbers of different nodes hardly meet at their leader. */
+    private final AtomicLong lastTenant;
+
     private volatile boolean draining;
 
     /**
@@ -33,6 +39,7 @@ public final class NetworkContext {
         this.memory = memory;
         this.connectionsMax = connectionsMax;
         this.ticker = ticker;
+        this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
         this.anonymousClients = new AnonymousClients(wallClock);
         this.traffic = new Traffic(ticker, wallClock);
     }
@@ -89,6 +96,11 @@ public final class NetworkContext {
                         "Requests that wait for memory, either unread in their sockets or before they read a large"
                                 + " value.",
                         memory::waiting));
+    }
+
+    /** Returns the tenant for a new connection. */
+    Tenant newTenant() {
+        return Tenant.connection(lastTenant.incrementAndGet());
     }
 
     int opened() {

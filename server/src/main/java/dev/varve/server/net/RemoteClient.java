@@ -1,5 +1,8 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.service.AccessControl;
+import dev.varve.service.Caller;
 import io.netty.channel.Channel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -17,12 +20,14 @@ public final class RemoteClient {
     private final String address;
     private final int port;
     private final boolean sameMachine;
+    private final Tenant tenant;
 
     /** When the connection last said so. */
     private long notedNanos;
 
     public RemoteClient(EventLoopContext loop, Channel channel) {
         this.loop = loop;
+        this.tenant = loop.network().newTenant();
         this.notedNanos = loop.now() - NOTED_NANOS;
         InetAddress client = address(channel.remoteAddress());
         this.address = client == null ? "" : client.getHostAddress();
@@ -43,6 +48,24 @@ public final class RemoteClient {
     /** The client's port; 0 if it is unknown. */
     public int port() {
         return port;
+    }
+
+    /** The tenant of the client while the server has no users. */
+    public Tenant tenant() {
+        return tenant;
+    }
+
+    /**
+     * Returns whose share the client uses.
+     *
+     * @param last the last user of the connection; null if there was none
+     * @param access null while there is no store
+     */
+    public Tenant tenant(@Nullable Caller last, @Nullable AccessControl access) {
+        if (last != null) {
+            return last.tenant();
+        }
+        return access == null || access.ignoresSecrets() ? tenant : Tenant.ANONYMOUS;
     }
 
     /** True if the client runs on this machine. */

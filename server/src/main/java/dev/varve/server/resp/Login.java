@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.server.net.RemoteClient;
 import dev.varve.service.AccessControl;
@@ -50,8 +51,13 @@ final class Login {
     void login(String newSecret) {
         // No valid secret is so long. A server without users takes any, and keeps it in case that it gets some.
         String kept = newSecret.substring(0, Math.min(newSecret.length(), Arguments.KEPT_BYTES_MAX));
-        caller = access().caller(kept, client.address(), client.sameMachine());
+        caller = access().caller(kept, client.address(), client.sameMachine(), client.tenant());
         secret = kept;
+    }
+
+    /** Whose share the connection uses now. */
+    Tenant tenant() {
+        return client.tenant(caller, server.access());
     }
 
     /** Forgets the secret. */
@@ -68,7 +74,7 @@ final class Login {
     Caller caller() {
         Caller known = caller;
         if (known == null || !known.isCurrent()) {
-            known = access().caller(secret, client.address(), client.sameMachine());
+            known = access().caller(secret, client.address(), client.sameMachine(), client.tenant());
             caller = known;
         }
         return known;

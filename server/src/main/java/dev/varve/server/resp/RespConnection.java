@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
@@ -285,6 +286,11 @@ final class RespConnection extends Connection {
     }
 
     // ---- What every protocol implements ----
+
+    @Override
+    public Tenant tenant() {
+        return login.tenant();
+    }
 
     @Override
     protected Intake intake() {

@@ -3,6 +3,7 @@ package dev.varve.server.net;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.Timeouts;
@@ -112,6 +113,11 @@ class LineProtocolTest {
             intake.text.append(((ByteBuf) bytes).toString(US_ASCII));
             ((ByteBuf) bytes).release();
             intake.decode();
+        }
+
+        @Override
+        public Tenant tenant() {
+            return Tenant.ANONYMOUS;
         }
 
         @Override

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
@@ -96,7 +97,8 @@ class WatchesTest {
                     awaitUninterrupted(fails);
                     throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
                 })) {
-            Caller caller = new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true);
+            Caller caller = new AccessControl(served, AUDIT, null, false, false)
+                    .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             Client early = new Client();
             Client late = new Client();
             watches.open(caller, "a".getBytes(US_ASCII), null, Long.MAX_VALUE, early);
@@ -127,7 +129,8 @@ class WatchesTest {
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
                 Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
-            Caller caller = new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true);
+            Caller caller = new AccessControl(served, AUDIT, null, false, false)
+                    .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
                 while (!stopped.get()) {
                     store.put(new byte[1], new byte[1], Durability.ACCEPTED);
@@ -154,7 +157,8 @@ class WatchesTest {
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
                 Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
-            Caller caller = new AccessControl(served, AUDIT, null, false, false).caller(null, "127.0.0.1", true);
+            Caller caller = new AccessControl(served, AUDIT, null, false, false)
+                    .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             byte[] key = {'k'};
             RevisionToken after = new RevisionToken(store.incarnation(), store.put(key, key));
             store.put(key, key);

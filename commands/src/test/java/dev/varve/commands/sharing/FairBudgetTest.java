@@ -1,0 +1,123 @@
+package dev.varve.commands.sharing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class FairBudgetTest {
+
+    private static final Tenant ANN = Tenant.user("ann");
+    private static final Tenant BOB = Tenant.user("bob");
+    private static final Tenant EVE = Tenant.user("eve");
+
+    private final List<String> granted = new ArrayList<>();
+
+    private FairBudget.Waiter await(FairBudget budget, Tenant tenant, long amount) {
+        return budget.await(tenant, amount, () -> granted.add(tenant.user() + amount));
+    }
+
+    @Test
+    void aTenantWhoIsAloneGetsTheWholeCapacityButNoReserve() {
+        FairBudget budget = new FairBudget(100, 40);
+        assertThat(budget.tryTake(EVE, 100)).isTrue();
+        assertThat(budget.tryTake(EVE, 1)).isFalse();
+        assertThat(budget.heaviest()).isEqualTo(EVE);
+    }
+
+    @Test
+    void eachTenantLeavesHalfOfTheReserveToTheNext() {
+        FairBudget budget = new FairBudget(100, 40);
+        budget.charge(EVE, 100);
+        await(budget, EVE, 5);
+        assertThat(budget.tryTake(ANN, 21)).isFalse();
+        assertThat(budget.tryTake(ANN, 20)).isTrue();
+        assertThat(budget.tryTake(BOB, 11)).isFalse();
+        assertThat(budget.tryTake(BOB, 10)).isTrue();
+        assertThat(granted).isEmpty();
+    }
+
+    @Test
+    void aTenantWhoWaitsGetsTheReserveThatItReturns() {
+        FairBudget budget = new FairBudget(100, 40);
+        budget.charge(EVE, 100);
+        await(budget, ANN, 20);
+        await(budget, BOB, 50);
+        await(budget, ANN, 19);
+        assertThat(granted).containsExactly("ann20");
+        budget.release(ANN, 20);
+        assertThat(granted).containsExactly("ann20", "ann19");
+    }
+
+    @Test
+    void theTenantWhoHoldsTheLeastIsServedFirst() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(EVE, 100);
+        await(budget, EVE, 10);
+        await(budget, ANN, 10);
+        budget.release(EVE, 10);
+        assertThat(granted).containsExactly("ann10");
+    }
+
+    @Test
+    void tenantsTakeTurns() {
+        FairBudget budget = new FairBudget(1, 0);
+        for (Tenant tenant : List.of(EVE, EVE, EVE, EVE, ANN, ANN)) {
+            await(budget, tenant, 1);
+        }
+        for (int i = 0; i < 5; i++) {
+            budget.release(budget.held(EVE) > 0 ? EVE : ANN, 1);
+        }
+        assertThat(granted).containsExactly("eve1", "eve1", "ann1", "eve1", "ann1", "eve1");
+    }
+
+    @Test
+    void smallRequestsDoNotStarveALargeOne() {
+        FairBudget budget = new FairBudget(100, 10);
+        budget.charge(ANN, 30);
+        await(budget, BOB, 100);
+        assertThat(budget.tryTake(EVE, 5)).as("from the reserve").isTrue();
+        assertThat(budget.tryTake(EVE, 5)).isFalse();
+        budget.release(ANN, 30);
+        assertThat(granted).containsExactly("bob100");
+    }
+
+    @Test
+    void aCancelledRequestMakesWayAndAGrantedOneCannotBeCancelled() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 30);
+        FairBudget.Waiter large = await(budget, BOB, 100);
+        FairBudget.Waiter small = await(budget, EVE, 10);
+        assertThat(budget.cancel(large)).isTrue();
+        assertThat(budget.cancel(small)).isFalse();
+        assertThat(granted).containsExactly("eve10");
+        assertThat(budget.waiting()).isZero();
+    }
+
+    @Test
+    void anOverdraftPassesTheQueueUpToItsBound() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 100);
+        await(budget, BOB, 10);
+        FairBudget.Waiter hurried = await(budget, EVE, 20);
+        assertThat(budget.tryOverdraw(ANN, 30, 50)).isTrue();
+        budget.hurry(hurried, 50);
+        assertThat(budget.tryOverdraw(ANN, 1, 50)).isFalse();
+        assertThat(granted).containsExactly("eve20");
+    }
+
+    @Test
+    void holdingsSurviveManyTenantsThatComeAndGo() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 7);
+        for (int i = 1; i < 1000; i++) {
+            budget.charge(Tenant.connection(i), 1);
+            budget.release(Tenant.connection(i), 1);
+        }
+        assertThat(budget.held(ANN)).isEqualTo(7);
+        assertThat(budget.used()).isEqualTo(7);
+        assertThatThrownBy(() -> budget.release(BOB, 1)).isInstanceOf(IllegalStateException.class);
+    }
+}
