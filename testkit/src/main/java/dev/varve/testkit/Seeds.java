@@ -8,12 +8,17 @@ import java.util.stream.LongStream;
  * The seeds of a random test. By default a test runs a few fixed seeds, so that builds are repeatable.
  * {@code -Dvarve.seeds=N} runs N new seeds, and {@code -Dvarve.seed=S} runs only this one.
  *
+ * <p>{@code -Dvarve.sample=N} shifts all seeds and {@linkplain #offset offsets} by N. CI derives this number from the
+ * hash of the commit, so each commit tries other cases.
+ *
  * <p>{@link #count} and {@link #stride} give a long test two sizes. The full size runs if the property
  * {@code varve.proofs} is true. Maven sets it for {@code -Pproofs} and {@code -Dtest}.
  */
 public final class Seeds {
 
     private static final boolean PROOFS = Boolean.getBoolean("varve.proofs");
+
+    private static final long SAMPLE = Long.getLong("varve.sample", 0);
 
     /** A prime, so that a stride does not meet the same step of a short cycle each time. */
     private static final int PART = 17;
@@ -36,6 +41,21 @@ public final class Seeds {
         return Integer.getInteger("varve.stride", PROOFS ? 1 : PART);
     }
 
+    /** Returns where a test starts that takes every n-th call or row: from 0 to {@code step - 1}. */
+    public static int offset(int step) {
+        return Math.floorMod(SAMPLE, step);
+    }
+
+    /** Returns the seed of a test that runs only one. */
+    public static long first() {
+        return Long.getLong("varve.seed", SAMPLE + 1);
+    }
+
+    /** Returns a new seed for each run, unless {@code varve.seed} or {@code varve.sample} chooses one. */
+    public static long fresh() {
+        return Long.getLong("varve.seed", SAMPLE != 0 ? SAMPLE + 1 : System.nanoTime() >>> 1);
+    }
+
     /**
      * Runs a test with each seed. If one fails, the message contains the command that repeats it.
      *
@@ -50,7 +70,7 @@ public final class Seeds {
                 ? LongStream.of(only)
                 : fresh != null
                         ? new SplittableRandom().longs(fresh).map(seed -> seed >>> 1)
-                        : LongStream.rangeClosed(1, usual);
+                        : LongStream.rangeClosed(SAMPLE + 1, SAMPLE + usual);
         seeds.forEach(seed -> run(test, method, seed, body));
     }
 
