@@ -152,6 +152,7 @@ public final class Caller {
     public void require(Permission permission) {
         if (!has(permission)) {
             throw refusal(
+                    permission,
                     permission == Permission.BACKUP
                             ? "needs the right monitor and the right to read all keys"
                             : "does not have the right " + label(permission));
@@ -185,16 +186,17 @@ public final class Caller {
     private ServiceException refusal(Permission permission, KeyRange range) {
         byte[] start = range.start();
         String from = start == null || start.length == 0 ? "the first key" : '"' + CommandRights.shown(start) + '"';
-        return refusal("may not " + label(permission) + " every key of the range that begins at " + from);
+        return refusal(permission, "may not " + label(permission) + " every key of the range that begins at " + from);
     }
 
     private ServiceException refusal(Permission permission, byte[] key) {
-        return refusal("may not " + label(permission) + " the key \"" + CommandRights.shown(key) + "\"");
+        return refusal(permission, "may not " + label(permission) + " the key \"" + CommandRights.shown(key) + "\"");
     }
 
-    private ServiceException refusal(String words) {
+    private ServiceException refusal(Permission permission, String words) {
+        String effect = permission == Permission.WRITE ? "; nothing was changed" : "";
         return refusal(new ServiceException(
-                ServiceException.Kind.NOT_ALLOWED, "user '" + user.name() + "' " + words + "; nothing was changed"));
+                ServiceException.Kind.NOT_ALLOWED, "user '" + user.name() + "' " + words + effect));
     }
 
     /** The failure for this caller: whoever sends no secret learns only that one is needed. */
