@@ -1,5 +1,7 @@
 package dev.varve.server;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.findings.Findings;
@@ -9,7 +11,6 @@ import dev.varve.server.metrics.LogSyncMetrics;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.metrics.WaitMetrics;
 import dev.varve.server.net.EventLoops;
-import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.RequestMemory;
@@ -181,8 +182,11 @@ final class ClientPorts {
 
     /** Clients that wait get a third of the memory for large requests, so that they cannot stop the others. */
     private WaitingMemory waitingMemory() {
-        MemoryBudget budget = loops.network().memory().large();
-        return new WaitingMemory(budget.capacityBytes() / 3, budget::tryGrow, budget::release);
+        FairBudget budget = loops.network().memory().large();
+        return new WaitingMemory(
+                budget.capacity() / 3,
+                bytes -> RequestMemory.tryGrow(budget, Tenant.SYSTEM, bytes),
+                bytes -> budget.release(Tenant.SYSTEM, bytes));
     }
 
     private List<Gauge> gauges(Watches watches, Waits waits, List<Gauge> more) {

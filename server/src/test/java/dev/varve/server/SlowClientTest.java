@@ -126,12 +126,15 @@ class SlowClientTest {
         awaitMetric(running, "varve_request_memory_bytes", 16L * MIB);
         try (RawClient late = new RawClient(running.httpAddress());
                 RawClient patient = new RawClient(running.httpAddress())) {
+            // The reserve serves a client that holds little.
+            assertThat(patient.exchange(put("modest", "x".repeat(MIB))).status())
+                    .isEqualTo(200);
             Answer answer =
-                    late.exchange(head("PUT /put?key=b&timeout=200ms", "Content-Length: " + MIB + "\r\n") + "x");
+                    late.exchange(head("PUT /put?key=b&timeout=200ms", "Content-Length: " + 2 * MIB + "\r\n") + "x");
             assertThat(answer.status()).isEqualTo(503);
             assertThat(answer.text()).contains("\"code\":\"overloaded\"");
             assertThat(answer.header("retry-after")).isNotEmpty();
-            patient.send(put("patient", "x".repeat(MIB)));
+            patient.send(put("patient", "x".repeat(2 * MIB)));
             awaitMetric(running, "varve_requests_waiting_for_memory", 1);
             // A closed connection releases its memory, so the next request in the queue continues.
             holders.get(0).close();

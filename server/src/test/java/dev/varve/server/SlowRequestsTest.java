@@ -5,12 +5,13 @@ import static dev.varve.server.RawClient.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;
-import dev.varve.server.net.MemoryBudget;
 import dev.varve.service.ReadPool;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -211,16 +212,20 @@ class SlowRequestsTest {
 
     @Test
     void aRequestThatWaitsForMemory() throws IOException {
-        MemoryBudget small = ports.loops().network().memory().of(1);
-        long all = small.capacityBytes();
+        FairBudget small = ports.loops().network().memory().of(1);
+        long all = small.capacity();
         RawClient http = http();
         RawClient redis = redis();
-        assertThat(small.tryReserve(all)).isTrue();
+        assertThat(small.tryTake(Tenant.SYSTEM, all)).isTrue();
+        for (long bytes = all, tenant = 1; bytes > 0; tenant++) { // Uses up the reserve.
+            bytes = small.tryTake(Tenant.connection(tenant), bytes) ? bytes : bytes / 2;
+        }
+
         http.send(put("a", "v"));
         redis.send("SET b v\r\n");
         await(() -> ports.loops().network().memory().waiting() == 2);
         advance(250);
-        small.release(all);
+        small.release(Tenant.SYSTEM, all);
         assertThat(http.answer().status()).isEqualTo(200);
         expect(redis, "+OK");
 

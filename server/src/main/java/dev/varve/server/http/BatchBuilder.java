@@ -2,13 +2,15 @@ package dev.varve.server.http;
 
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
 import dev.varve.redis.PutItems;
-import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.RevisionToken;
@@ -58,7 +60,8 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     private final KeyValueService service;
     private final SizeLimits limits;
-    private final MemoryBudget memory;
+    private final FairBudget memory;
+    private final Tenant tenant;
     private final long leaseBytes;
     private final Write write = new Write();
     private final BitSet operations = new BitSet();
@@ -78,12 +81,14 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     /**
      * @param memory the budget of large requests
+     * @param tenant who is charged for the request
      * @param leaseBytes the memory that the request holds already
      */
-    BatchBuilder(KeyValueService service, SizeLimits limits, MemoryBudget memory, long leaseBytes) {
+    BatchBuilder(KeyValueService service, SizeLimits limits, FairBudget memory, Tenant tenant, long leaseBytes) {
         this.service = service;
         this.limits = limits;
         this.memory = memory;
+        this.tenant = tenant;
         this.leaseBytes = leaseBytes;
     }
 
@@ -104,7 +109,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     /** Releases that memory. */
     void release() {
-        memory.release(entriesBytes);
+        memory.release(tenant, entriesBytes);
         entriesBytes = 0;
     }
 
@@ -252,10 +257,10 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
      */
     private void reserveEntries() {
         long bytes = STEP_BYTES;
-        if (leaseBytes + entriesBytes + bytes > memory.capacityBytes()) {
+        if (leaseBytes + entriesBytes + bytes > memory.capacity()) {
             return;
         }
-        if (!memory.tryGrow(bytes)) {
+        if (!RequestMemory.tryGrow(memory, tenant, bytes)) {
             throw new ProblemException(
                     Refusals.overloaded("There is not enough memory for a batch with this many entries."));
         }

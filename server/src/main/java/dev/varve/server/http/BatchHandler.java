@@ -1,9 +1,10 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
-import dev.varve.server.net.MemoryBudget;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.WriteTerms;
 import org.jspecify.annotations.Nullable;
@@ -61,21 +62,22 @@ final class BatchHandler {
 
     void begin(Request request, WriteTerms terms, byte[] json, Form form) {
         long leaseBytes = connection.reader().leaseBytes();
+        Tenant tenant = connection.reader().leaseTenant();
         if (json.length <= PARSED_ON_LOOP_BYTES_MAX) {
-            finish(request, terms, parse(json, form, leaseBytes));
+            finish(request, terms, parse(json, form, tenant, leaseBytes));
             return;
         }
         long parse = ++begunCount;
         awaited = parse;
         boolean begun = connection.server().readPool().begin(() -> {
-            Parsed parsed = parse(json, form, leaseBytes);
+            Parsed parsed = parse(json, form, tenant, leaseBytes);
             connection.later(() -> {
                 if (awaited == parse) {
                     awaited = 0;
                     finish(request, terms, parsed);
                     connection.reader().advance();
                 } else {
-                    largeRequests().release(parsed.entriesBytes());
+                    largeRequests().release(tenant, parsed.entriesBytes());
                 }
             });
         });
@@ -104,13 +106,13 @@ final class BatchHandler {
         }
     }
 
-    private MemoryBudget largeRequests() {
+    private FairBudget largeRequests() {
         return connection.loop().network().memory().large();
     }
 
-    private Parsed parse(byte[] json, Form form, long leaseBytes) {
+    private Parsed parse(byte[] json, Form form, Tenant tenant, long leaseBytes) {
         ServerContext server = connection.server();
-        BatchBuilder batch = new BatchBuilder(server.keys(), server.limits(), largeRequests(), leaseBytes);
+        BatchBuilder batch = new BatchBuilder(server.keys(), server.limits(), largeRequests(), tenant, leaseBytes);
         Problem problem;
         try {
             WriteAnswer answer = form.parse(json, batch);

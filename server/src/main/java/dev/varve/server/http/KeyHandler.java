@@ -123,7 +123,7 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
                 ? 0
                 : Math.min(
                         valueBytes,
-                        connection.loop().network().memory().of(valueBytes).capacityBytes());
+                        connection.loop().network().memory().of(valueBytes).capacity());
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.ServiceException;
@@ -21,11 +22,13 @@ final class ReportAnswer implements BodySource {
 
     private final BodySource body;
     private final RequestMemory memory;
+    private final Tenant tenant;
     private final AtomicLong leaseBytes;
 
-    private ReportAnswer(byte[] json, RequestMemory memory, long leaseBytes) {
+    private ReportAnswer(byte[] json, RequestMemory memory, Tenant tenant, long leaseBytes) {
         this.body = ValueSource.raw(json, 0);
         this.memory = memory;
+        this.tenant = tenant;
         this.leaseBytes = new AtomicLong(leaseBytes);
     }
 
@@ -67,7 +70,8 @@ final class ReportAnswer implements BodySource {
         RequestReader reader = connection.reader();
         reader.reduceLease(json.length + 2L * AnswerStream.PIECE_BYTES);
         // The body takes over the lease. Otherwise it would wait for memory again, without being counted.
-        BodySource body = new ReportAnswer(json, connection.loop().network().memory(), reader.takeLease());
+        BodySource body =
+                new ReportAnswer(json, connection.loop().network().memory(), reader.leaseTenant(), reader.takeLease());
         connection.keys().stream(request, body, AnswerWriter.JSON, -1, 0);
     }
 
@@ -85,7 +89,7 @@ final class ReportAnswer implements BodySource {
     public void close() {
         long bytes = leaseBytes.getAndSet(0);
         if (bytes > 0) {
-            memory.release(bytes);
+            memory.release(tenant, bytes);
         }
     }
 }

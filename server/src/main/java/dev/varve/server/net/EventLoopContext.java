@@ -153,7 +153,7 @@ public final class EventLoopContext {
             answer.settleByResult();
             answer.connection().waits().mark(ClientWaits.Mark.WRITE);
             if (answer.leaseBytes() > 0) {
-                network.memory().release(answer.leaseBytes());
+                network.memory().release(answer.leaseTenant(), answer.leaseBytes());
             }
             answer.connection().guard(answer::completed);
             if (answer.connection().markAnswered()) {

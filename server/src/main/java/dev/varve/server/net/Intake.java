@@ -1,5 +1,7 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.Problem;
 import dev.varve.server.traffic.ClientWaits;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +37,8 @@ public abstract class Intake {
 
     // The current request.
     private long leaseBytes;
-    private MemoryBudget.@Nullable Waiter waiter;
+    private Tenant leaseTenant = Tenant.ANONYMOUS;
+    private FairBudget.@Nullable Waiter waiter;
     private long waits;
     private long earlyNanos;
     private @Nullable Runnable onTurn;
@@ -155,12 +158,12 @@ public abstract class Intake {
         }
         onTurn = null;
         releaseLease();
-        MemoryBudget.Waiter waiting = waiter;
+        FairBudget.Waiter waiting = waiter;
         waiter = null;
         waits++;
         if (waiting != null) {
             connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
-            memory.of(waiting.bytes()).cancel(waiting);
+            var _ = memory.of(waiting.amount()).cancel(waiting);
         }
     }
 
@@ -171,14 +174,21 @@ public abstract class Intake {
         return leaseBytes;
     }
 
+    /** Who is charged for these bytes, also after {@link #takeLease}. */
+    public final Tenant leaseTenant() {
+        return leaseTenant;
+    }
+
     /**
      * Reserves memory for the current request, which must have none yet, and then runs a task. Waits if there is too
      * little memory.
      */
     public final void withMemory(long bytes, Runnable whenGranted) {
-        MemoryBudget budget = memory.of(bytes);
-        long wanted = Math.min(bytes, budget.capacityBytes());
-        if (wanted == 0 || budget.tryReserve(wanted)) {
+        FairBudget budget = memory.of(bytes);
+        long wanted = Math.min(bytes, budget.capacity());
+        Tenant tenant = connection.tenant();
+        leaseTenant = tenant;
+        if (wanted == 0 || budget.tryTake(tenant, wanted)) {
             leaseBytes = wanted;
             whenGranted.run();
             return;
@@ -186,7 +196,7 @@ public abstract class Intake {
         state = State.MEMORY;
         long wait = ++waits;
         connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
-        waiter = budget.await(wanted, () -> connection.later(() -> granted(wait, wanted, whenGranted)));
+        waiter = budget.await(tenant, wanted, () -> connection.later(() -> granted(wait, tenant, wanted, whenGranted)));
     }
 
     /**
@@ -194,20 +204,21 @@ public abstract class Intake {
      * connection that holds memory which only its own progress frees.
      */
     protected final void hurry() {
-        MemoryBudget.Waiter waiting = waiter;
+        FairBudget.Waiter waiting = waiter;
         if (waiting != null) {
-            memory.of(waiting.bytes()).hurry(waiting);
+            RequestMemory.hurry(memory.of(waiting.amount()), waiting);
         }
     }
 
-    private void granted(long wait, long bytes, Runnable whenGranted) {
+    private void granted(long wait, Tenant tenant, long bytes, Runnable whenGranted) {
         if (state != State.MEMORY || waits != wait) {
-            memory.release(bytes);
+            memory.release(tenant, bytes);
             return;
         }
         waiter = null;
         connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
         leaseBytes = bytes;
+        leaseTenant = tenant;
         state = State.WORK;
         whenGranted.run();
         advance();
@@ -218,22 +229,24 @@ public abstract class Intake {
      * waits, because requests that hold memory and wait for more could deadlock.
      */
     public final boolean growLease(long bytes) {
-        MemoryBudget budget = memory.of(bytes);
-        long wanted = Math.min(bytes, budget.capacityBytes());
+        FairBudget budget = memory.of(bytes);
+        long wanted = Math.min(bytes, budget.capacity());
         long held = budget == memory.of(leaseBytes) ? leaseBytes : 0;
-        if (held == 0 ? !budget.tryReserve(wanted) : !budget.tryGrow(wanted - held)) {
+        Tenant tenant = held == 0 ? connection.tenant() : leaseTenant;
+        if (held == 0 ? !budget.tryTake(tenant, wanted) : !RequestMemory.tryGrow(budget, tenant, wanted - held)) {
             return false;
         }
         if (held == 0) {
             releaseLease();
         }
         leaseBytes = wanted;
+        leaseTenant = tenant;
         return true;
     }
 
     /**
-     * Adds bytes that the caller has reserved in the budget for large requests. The current request must use that
-     * budget already.
+     * Adds bytes that the caller has reserved for the {@link #leaseTenant} in the budget for large requests. The
+     * current request must use that budget already.
      */
     public final void addToLease(long bytes) {
         leaseBytes += bytes;
@@ -242,7 +255,7 @@ public abstract class Intake {
     /** Reduces the reservation to the given number of bytes. */
     public final void reduceLease(long bytes) {
         if (leaseBytes > bytes) {
-            memory.of(leaseBytes).release(leaseBytes - bytes);
+            memory.of(leaseBytes).release(leaseTenant, leaseBytes - bytes);
             leaseBytes = bytes;
         }
     }
@@ -251,7 +264,7 @@ public abstract class Intake {
     public final void releaseLease() {
         long bytes = takeLease();
         if (bytes > 0) {
-            memory.release(bytes);
+            memory.release(leaseTenant, bytes);
         }
     }
 

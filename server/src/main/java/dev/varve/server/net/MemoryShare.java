@@ -1,5 +1,7 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,14 +13,20 @@ public final class MemoryShare {
     /** The share grows and shrinks in such steps, so that it seldom needs the budget, which all threads use. */
     private static final long STEP_BYTES = 32 << 10;
 
+    private final Connection connection;
     private final RequestMemory memory;
+
+    /** Who is charged for {@link #heldBytes}. */
+    private Tenant tenant = Tenant.ANONYMOUS;
+
     private long heldBytes;
 
-    private MemoryBudget.@Nullable Waiter waiter;
+    private FairBudget.@Nullable Waiter waiter;
     private long waits;
 
-    public MemoryShare(RequestMemory memory) {
-        this.memory = memory;
+    public MemoryShare(Connection connection) {
+        this.connection = connection;
+        this.memory = connection.loop().network().memory();
     }
 
     /** The memory that is reserved. */
@@ -37,8 +45,11 @@ public final class MemoryShare {
             return true;
         }
         long more = steps(bytes) - heldBytes;
+        chargeTo(connection.tenant());
         if (bytes > memory.shareBytes()
-                || !(urgent ? memory.large().tryGrow(more) : memory.large().tryReserve(more))) {
+                || !(urgent
+                        ? RequestMemory.tryGrow(memory.large(), tenant, more)
+                        : memory.large().tryTake(tenant, more))) {
             return false;
         }
         heldBytes += more;
@@ -46,24 +57,28 @@ public final class MemoryShare {
     }
 
     /** Adds bytes to the share, and then runs a task. Waits if there is too little memory. */
-    public void add(long bytes, Connection connection, Runnable then) {
-        MemoryBudget budget = memory.large();
-        long wanted = Math.min(bytes, budget.capacityBytes());
-        if (budget.tryReserve(wanted)) {
+    public void add(long bytes, Runnable then) {
+        FairBudget budget = memory.large();
+        long wanted = Math.min(bytes, budget.capacity());
+        Tenant asking = connection.tenant();
+        chargeTo(asking);
+        if (budget.tryTake(asking, wanted)) {
             heldBytes += wanted;
             then.run();
             return;
         }
         long wait = ++waits;
         waiter = budget.await(
+                asking,
                 wanted,
                 () -> connection.later(() -> {
                     if (waits == wait) {
                         waiter = null;
+                        chargeTo(asking);
                         heldBytes += wanted;
                         then.run();
                     } else {
-                        budget.release(wanted);
+                        budget.release(asking, wanted);
                     }
                 }));
     }
@@ -76,14 +91,14 @@ public final class MemoryShare {
     /** Lets {@link #add} pass the queue for memory, and exceed the budget as a growing request may. */
     public void hurry() {
         if (waiter != null) {
-            memory.large().hurry(waiter);
+            RequestMemory.hurry(memory.large(), waiter);
         }
     }
 
     /** Ends the wait of {@link #add}, whose task then never runs. */
     public void cancel() {
         if (waiter != null) {
-            memory.large().cancel(waiter);
+            var _ = memory.large().cancel(waiter);
             waiter = null;
             waits++;
         }
@@ -95,13 +110,14 @@ public final class MemoryShare {
         if (kept < heldBytes) {
             long freed = heldBytes - kept;
             heldBytes = kept;
-            memory.large().release(freed);
+            memory.large().release(tenant, freed);
         }
     }
 
     /** Takes over the memory of the current request, if that is a large one. */
     public void takeFrom(Intake intake) {
         if (RequestMemory.isLarge(intake.leaseBytes())) {
+            chargeTo(intake.leaseTenant());
             heldBytes += intake.takeLease();
         }
     }
@@ -110,6 +126,7 @@ public final class MemoryShare {
     public void giveTo(Intake intake) {
         if (RequestMemory.isLarge(heldBytes)) {
             intake.releaseLease();
+            chargeTo(intake.leaseTenant());
             intake.addToLease(heldBytes);
             heldBytes = 0;
         }
@@ -118,6 +135,15 @@ public final class MemoryShare {
     /** Returns whether requests wait for the memory that shares hold. */
     public boolean isWanted() {
         return heldBytes > 0 && memory.large().waiting() > 0;
+    }
+
+    /** Moves what the share holds to a tenant, since the connection may have logged in meanwhile. */
+    private void chargeTo(Tenant next) {
+        if (heldBytes > 0 && !next.equals(tenant)) {
+            memory.large().charge(next, heldBytes);
+            memory.large().release(tenant, heldBytes);
+        }
+        tenant = next;
     }
 
     private static long steps(long bytes) {

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,7 @@ public abstract class PendingAnswer {
     private final EventLoopContext loop;
 
     private final long leaseBytes;
+    private final Tenant leaseTenant;
 
     /** See {@link Intake#earlyNanos}. */
     private final long earlyNanos;
@@ -38,6 +40,7 @@ public abstract class PendingAnswer {
         this.connection = connection;
         this.loop = connection.loop();
         this.leaseBytes = leaseBytes;
+        this.leaseTenant = connection.intake().leaseTenant();
         this.earlyNanos = connection.intake().earlyNanos();
     }
 
@@ -95,6 +98,11 @@ public abstract class PendingAnswer {
 
     final long leaseBytes() {
         return leaseBytes;
+    }
+
+    /** Who is charged for the memory of the request. */
+    public final Tenant leaseTenant() {
+        return leaseTenant;
     }
 
     final boolean answerable() {

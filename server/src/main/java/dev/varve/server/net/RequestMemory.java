@@ -1,8 +1,15 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+
 /**
  * The memory for requests and large answers. A quarter is reserved for small ones, because a large request holds memory
- * for its whole announced body, even while its client sends nothing. Thread-safe.
+ * for its whole announced body, even while its client sends nothing.
+ *
+ * <p>Bytes are reserved <em>before</em> they are read from a socket. So a request that does not fit stays in the
+ * socket, and flow control slows its sender down. A request that holds memory never waits for more, so the queues
+ * cannot deadlock. Thread-safe.
  */
 public final class RequestMemory {
 
@@ -11,17 +18,35 @@ public final class RequestMemory {
     /** An answer has to fit into one buffer. */
     private static final long SHARE_BYTES_MAX = 1 << 30;
 
-    private final MemoryBudget small;
-    private final MemoryBudget large;
+    private final FairBudget small;
+    private final FairBudget large;
     private final long shareBytes;
 
     /** @param largestBytes the size of the largest request, which must always fit */
     public RequestMemory(long capacityBytes, long largestBytes) {
         // Makes room for a few small requests even if all limits are tiny.
         long bytes = Math.max(capacityBytes, 8L * SMALL_BYTES_MAX);
-        small = new MemoryBudget(bytes / 4);
-        large = new MemoryBudget(Math.max(bytes - bytes / 4, largestBytes));
-        shareBytes = Math.min(SHARE_BYTES_MAX, Math.max(large.capacityBytes() / 6 * 5, largestBytes + SMALL_BYTES_MAX));
+        small = budget(bytes / 4);
+        large = budget(Math.max(bytes - bytes / 4, largestBytes));
+        shareBytes = Math.min(SHARE_BYTES_MAX, Math.max(large.capacity() / 6 * 5, largestBytes + SMALL_BYTES_MAX));
+    }
+
+    /** A quarter more is kept for tenants who hold little. */
+    private static FairBudget budget(long capacityBytes) {
+        return new FairBudget(capacityBytes, capacityBytes / 4);
+    }
+
+    /**
+     * Reserves more bytes for a request that holds some already. This may exceed the capacity by half. Otherwise all
+     * requests that hold memory could fail while others wait for it. Returns false if the bytes do not fit.
+     */
+    public static boolean tryGrow(FairBudget budget, Tenant tenant, long bytes) {
+        return budget.tryOverdraw(tenant, bytes, budget.capacity() / 2);
+    }
+
+    /** Serves a request out of turn, within the bound of {@link #tryGrow}. */
+    static void hurry(FairBudget budget, FairBudget.Waiter waiter) {
+        budget.hurry(waiter, budget.capacity() / 2);
     }
 
     /** Returns whether memory of this size belongs to the budget of large requests. */
@@ -35,28 +60,28 @@ public final class RequestMemory {
     }
 
     /** Returns the budget for a request or an answer of this size. Its memory must be released to the same budget. */
-    public MemoryBudget of(long bytes) {
+    public FairBudget of(long bytes) {
         return isLarge(bytes) ? large : small;
     }
 
     /** The budget of large requests and answers. */
-    public MemoryBudget large() {
+    public FairBudget large() {
         return large;
     }
 
     /** Releases bytes that were reserved in one step. */
-    public void release(long bytes) {
-        of(bytes).release(bytes);
+    public void release(Tenant tenant, long bytes) {
+        of(bytes).release(tenant, bytes);
     }
 
     /** The memory in use. */
     public long usedBytes() {
-        return small.usedBytes() + large.usedBytes();
+        return small.used() + large.used();
     }
 
     /** The maximum memory in use. */
     public long capacityBytes() {
-        return small.capacityBytes() + large.capacityBytes();
+        return small.capacity() + large.capacity();
     }
 
     /** How many requests wait for memory. */

@@ -43,7 +43,7 @@ final class Backlog {
 
     Backlog(RespConnection connection) {
         this.connection = connection;
-        this.share = new MemoryShare(connection.loop().network().memory());
+        this.share = new MemoryShare(connection);
     }
 
     // ---- Commands ----
@@ -114,7 +114,7 @@ final class Backlog {
     void expect(long bytes, Runnable then) {
         expectedBytes = 0;
         trim(); // A request that holds memory must not wait for more.
-        share.add(bytes, connection, () -> {
+        share.add(bytes, () -> {
             expectedBytes = bytes;
             then.run();
         });

@@ -60,7 +60,7 @@ final class CommandQueue {
 
     CommandQueue(RespConnection connection) {
         this.connection = connection;
-        this.share = new MemoryShare(connection.loop().network().memory());
+        this.share = new MemoryShare(connection);
     }
 
     private static Map<byte[], Long> newWatched() {

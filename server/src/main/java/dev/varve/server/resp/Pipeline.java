@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.RedisCall;
@@ -213,16 +214,18 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     static void release(RespConnection connection, Iterable<PipedCommand> commands) {
         RequestMemory memory = connection.loop().network().memory();
         long small = 0;
+        Tenant tenant = Tenant.ANONYMOUS;
         for (PipedCommand command : commands) {
-            if (RequestMemory.isLarge(command.heldBytes)) {
-                memory.release(command.heldBytes);
+            if (RequestMemory.isLarge(command.heldBytes) || (small > 0 && !tenant.equals(command.leaseTenant()))) {
+                memory.release(command.leaseTenant(), command.heldBytes);
             } else {
+                tenant = command.leaseTenant();
                 small += command.heldBytes;
             }
             command.heldBytes = 0;
         }
         if (small > 0) {
-            memory.of(0).release(small);
+            memory.of(0).release(tenant, small);
         }
     }
 }

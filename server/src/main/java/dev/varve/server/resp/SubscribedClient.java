@@ -51,7 +51,7 @@ final class SubscribedClient implements Subscriber {
     SubscribedClient(RespConnection connection) {
         this.connection = connection;
         this.subscriptions = connection.server().services().waits().channels().open(this);
-        this.share = new MemoryShare(connection.loop().network().memory());
+        this.share = new MemoryShare(connection);
     }
 
     /** The number of subscriptions of a kind. */
