@@ -22,15 +22,22 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Three nodes as processes. {@code -Dvarve.cluster.kills=20} makes the kills of the leader more, and
- * {@code -Dvarve.cluster.report} demands that writing goes on within the time that is promised for a machine without
- * other load.
+ * Three nodes as processes. Three kinds of clients work through the same kills of the leader: {@link Acknowledgements},
+ * {@link Repetitions} and {@link Increments}.
+ *
+ * <p>The long forms are {@code -Dvarve.cluster.kills=50}, {@code -Dvarve.retries=100000} and
+ * {@code -Dvarve.increments=100000}. Each kills 50 leaders. {@code -Dvarve.cluster.report} measures the pause of writes
+ * without the other clients, and demands the time that is promised for a machine without other load.
  */
 class ClusterTest {
 
-    private static final int KILLS = Integer.getInteger("varve.cluster.kills", Seeds.count(2));
     private static final boolean REPORT = System.getProperty("varve.cluster.report") != null;
+    private static final int RETRIES = Integer.getInteger("varve.retries", REPORT ? 0 : Seeds.count(200));
+    private static final int INCREMENTS = Integer.getInteger("varve.increments", REPORT ? 0 : Seeds.count(2_000));
+    private static final int KILLS =
+            Integer.getInteger("varve.cluster.kills", Math.max(Seeds.count(2), Math.max(RETRIES, INCREMENTS) / 2_000));
     private static final int WRITERS = 6;
+    private static final int REPEATERS = Math.min(8, RETRIES);
     private static final int WRITES_BETWEEN_KILLS = 300;
 
     @Test
@@ -71,14 +78,19 @@ class ClusterTest {
     }
 
     @Test
-    void killsOfTheLeaderLoseNothingThatWasAcknowledged(@TempDir Path directory) throws Exception {
+    void killsOfTheLeaderLoseNothingAndDoubleNothing(@TempDir Path directory) throws Exception {
         long[] gapMillis = new long[KILLS];
         String summary;
         try (ClusterProcesses cluster = new ClusterProcesses(directory).start();
-                Acknowledgements writers = new Acknowledgements(cluster, WRITERS)) {
+                Acknowledgements writers = new Acknowledgements(cluster, WRITERS);
+                Repetitions repetitions = new Repetitions(cluster, REPEATERS);
+                Increments increments = new Increments(cluster)) {
+            int retriesBetweenKills = Math.ceilDiv(RETRIES, KILLS + 1);
             for (int kill = 0; kill < KILLS; kill++) {
+                writers.await(WRITES_BETWEEN_KILLS, cluster.node("n1"));
+                repetitions.await(retriesBetweenKills, cluster.node("n1"));
                 String leader = cluster.awaitLeader(null);
-                writers.await(WRITES_BETWEEN_KILLS, cluster.node(other(leader)));
+                increments.sendAndAwaitHalf(Math.ceilDiv(INCREMENTS, KILLS), cluster.node(leader));
                 long killed = System.nanoTime();
                 cluster.node(leader).kill();
                 String successor = cluster.awaitLeader(leader);
@@ -87,8 +99,11 @@ class ClusterTest {
                         .containsPattern("\"id\":\"" + leader + "\"[^}]*\"reachable\":false");
                 writers.await(WRITES_BETWEEN_KILLS, cluster.node(successor));
                 gapMillis[kill] = TimeUnit.NANOSECONDS.toMillis(writers.longestGapNanos(killed, System.nanoTime()));
+                increments.awaitAndCheck(cluster.node(successor));
                 cluster.node(leader).start();
             }
+            repetitions.await(retriesBetweenKills, cluster.node("n1"));
+            repetitions.stopAndCheck();
             writers.stop();
             assertThat(writers.defects()).isEmpty();
             cluster.awaitCaughtUp();
@@ -105,13 +120,15 @@ class ClusterTest {
             summary = String.format(
                     Locale.ROOT,
                     "%d kills of the leader: %,d writes acknowledged, 0 lost, %d keys with an unknown outcome, %d writes refused;"
-                            + " longest gap without an acknowledgement: median %d ms, worst %d ms",
+                            + " longest gap without an acknowledgement: median %d ms, worst %d ms%n%s%n%s",
                     KILLS,
                     writers.count(),
                     writers.unknowns(),
                     writers.refusals(),
                     gapMillis[KILLS / 2],
-                    gapMillis[KILLS - 1]);
+                    gapMillis[KILLS - 1],
+                    repetitions.summary(),
+                    increments.summary());
         }
         System.out.println(summary);
         if (REPORT) {

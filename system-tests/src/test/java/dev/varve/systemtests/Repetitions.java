@@ -10,10 +10,8 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -23,37 +21,29 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Clients send writes again that were answered and that others have followed, with the same {@code Idempotency-Key},
- * through any node, while leaders are killed: a repetition is answered as the first was, and changes nothing. All
- * clients also increment one counter: each increment gets a sum of its own, and the last sum is their number.
- * {@code -Dvarve.retries=100000} makes more of both.
+ * Clients that repeat answered writes after later ones, with the same {@code Idempotency-Key} and through any node,
+ * until they are stopped. A repetition must get the first answer, and change nothing. The clients also increment one
+ * counter: each increment must get a sum of its own, and the last sum must be their number.
  */
-@Tag("proof")
-class RetryTest {
+final class Repetitions implements AutoCloseable {
 
-    private static final int RETRIES = Integer.getInteger("varve.retries", 200);
-    private static final int KILLS = Math.max(1, RETRIES / 2_000);
-    private static final int CLIENTS = 8;
     private static final String COUNTER = "counter";
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    @TempDir
-    private Path directory;
+    private final ClusterProcesses cluster;
+    private final List<Thread> threads = new ArrayList<>();
 
     private final HttpClient http = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
             .connectTimeout(Duration.ofSeconds(5))
             .build();
 
-    private final AtomicInteger begun = new AtomicInteger();
     private final AtomicInteger done = new AtomicInteger();
     private final AtomicInteger unanswered = new AtomicInteger();
     private final Queue<String> failures = new ConcurrentLinkedQueue<>();
+    private volatile boolean stopped;
 
     /** What the increments were answered with. */
     private final Set<Long> sums = ConcurrentHashMap.newKeySet();
@@ -73,14 +63,12 @@ class RetryTest {
     /** Has two keys of its own, so that it knows what they hold. */
     private final class Client implements Runnable {
 
-        private final ClusterProcesses cluster;
         private final int number;
         private final SplittableRandom random;
         private int writes;
         private int increments;
 
-        Client(ClusterProcesses cluster, int number) {
-            this.cluster = cluster;
+        Client(int number) {
             this.number = number;
             this.random = new SplittableRandom(number);
         }
@@ -88,7 +76,7 @@ class RetryTest {
         @Override
         public void run() {
             try {
-                while (begun.getAndIncrement() < RETRIES && failures.isEmpty()) {
+                while (!stopped && failures.isEmpty()) {
                     retryOnce();
                     done.incrementAndGet();
                 }
@@ -194,38 +182,41 @@ class RetryTest {
         }
     }
 
-    @Test
-    void aRepetitionChangesNothingAndIsAnsweredAsTheFirst() throws Exception {
-        try (ClusterProcesses cluster = new ClusterProcesses(directory).start()) {
-            List<Thread> clients = new ArrayList<>();
-            for (int i = 0; i < CLIENTS; i++) {
-                clients.add(Thread.startVirtualThread(new Client(cluster, i)));
-            }
-            int kills = 0;
-            for (; kills < KILLS && failures.isEmpty(); kills++) {
-                int goal = (int) ((kills + 1L) * RETRIES / (KILLS + 1));
-                cluster.node("n1").await(goal + " retries", () -> done.get() >= goal || !failures.isEmpty());
-                String leader = cluster.awaitLeader(null);
-                cluster.node(leader).kill();
-                cluster.node(leader).start();
-            }
-            for (Thread client : clients) {
-                client.join();
-            }
-            assertThat(failures).isEmpty();
-            assertThat(sums).hasSize(RETRIES);
-            assertThat(cluster.read("n2", COUNTER)).isEqualTo(Integer.toString(RETRIES));
-            cluster.awaitCaughtUp();
-            Set<String> contents = new HashSet<>();
-            for (String name : ClusterProcesses.NAMES) {
-                contents.add(cluster.contents(name));
-            }
-            assertThat(contents).as("what the nodes hold").hasSize(1);
-            System.out.printf(
-                    "%,d writes sent again after later ones, over %d deaths of leaders: 0 made twice, 0 answered otherwise;"
-                            + " %,d increments, and as many sums;"
-                            + " %d requests repeated for want of an answer%n",
-                    done.get(), kills, sums.size(), unanswered.get());
+    /** Starts so many clients. */
+    Repetitions(ClusterProcesses cluster, int clients) {
+        this.cluster = cluster;
+        for (int i = 0; i < clients; i++) {
+            threads.add(Thread.startVirtualThread(new Client(i)));
         }
+    }
+
+    /** Waits until so many more writes have been repeated. */
+    void await(int more, ServerProcess alive) {
+        int goal = done.get() + more;
+        alive.await(more + " more writes are repeated", () -> done.get() >= goal || !failures.isEmpty());
+        assertThat(failures).isEmpty();
+    }
+
+    /** Lets the clients finish their rounds, and checks their answers and the counter. All nodes must be running. */
+    void stopAndCheck() throws IOException, InterruptedException {
+        stopped = true;
+        for (Thread thread : threads) {
+            thread.join();
+        }
+        assertThat(failures).isEmpty();
+        assertThat(sums).hasSize(done.get());
+        assertThat(cluster.read("n2", COUNTER)).isEqualTo(sums.isEmpty() ? null : Integer.toString(done.get()));
+    }
+
+    String summary() {
+        return "%,d writes and as many increments were repeated after later ones; %d requests got no answer at first"
+                .formatted(done.get(), unanswered.get());
+    }
+
+    @Override
+    public void close() {
+        stopped = true;
+        threads.forEach(Thread::interrupt);
+        http.shutdownNow();
     }
 }
