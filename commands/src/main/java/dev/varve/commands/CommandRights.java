@@ -83,14 +83,14 @@ public final class CommandRights {
                 : notAllowed(user, needed.name().toLowerCase(Locale.ROOT) + " \"" + shown(key) + "\"");
     }
 
-    /** Returns why a user may not publish on a channel, or null. */
-    static @Nullable StoreException refusalToPublish(@Nullable User user, byte[] channel) {
+    /** Returns why a user may not publish a message, or null. */
+    static @Nullable StoreException refusalToPublish(@Nullable User user, byte[] channel, byte[] message) {
         if (user == null) {
             return unauthenticated();
         }
-        return ChannelRights.may(user, Right.Kind.WRITE, channel)
+        return ChannelRights.may(user, Right.Kind.WRITE, channel, message)
                 ? null
-                : notAllowed(user, "publish on the channel \"" + shown(channel) + "\"");
+                : notAllowed(user, "publish this message on the channel \"" + shown(channel) + "\"");
     }
 
     /** Returns why a user may not administer the cluster, or null; see {@link #refusal(User, Command)}. */

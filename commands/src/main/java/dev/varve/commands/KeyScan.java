@@ -19,32 +19,33 @@ final class KeyScan {
     private KeyScan() {}
 
     /**
+     * Returns false if the visitor wants no more keys.
+     *
      * @param own the keys of the range that the command has changed, with their types; empty if it has deleted them.
      *     The scan consumes the map
      * @param shows tells whether a committed key belongs to the scan, unless it has expired
      */
-    static void visit(
+    static boolean visit(
             KeyRange range,
             StateReader state,
             PriorState prior,
             NavigableMap<byte[], Optional<KeyType>> own,
             Predicate<byte[]> shows,
             KeyVisitor visitor) {
-        prior.needThread();
         try (StoredCursor cursor = state.keys().keys(range, Order.ASCENDING, false)) {
             while (StoredRows.next(cursor, prior)) {
                 byte[] key = cursor.key();
                 boolean isChanged = own.containsKey(key);
                 while (!own.isEmpty() && Arrays.compareUnsigned(own.firstKey(), key) <= 0) {
                     if (!visit(own.pollFirstEntry(), visitor)) {
-                        return;
+                        return false;
                     }
                 }
                 if (!isChanged
                         && shows.test(key)
                         && !prior.isGone(key, cursor.deadlineMicros())
                         && !visitor.visit(key, () -> Head.typeAt(cursor))) {
-                    return;
+                    return false;
                 }
             }
         }
@@ -52,6 +53,7 @@ final class KeyScan {
         while (more && !own.isEmpty()) {
             more = visit(own.pollFirstEntry(), visitor);
         }
+        return more;
     }
 
     private static boolean visit(Map.Entry<byte[], Optional<KeyType>> change, KeyVisitor visitor) {

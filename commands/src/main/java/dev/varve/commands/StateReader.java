@@ -4,13 +4,13 @@ import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -97,13 +97,13 @@ public interface StateReader {
     @Nullable
     StoreException refusal(Sender sender, Right.Kind right, byte[] key);
 
-    /** Returns which keys a sender may read, for a scan of many. */
-    default Predicate<byte[]> readable(Sender sender) {
-        return key -> refusal(sender, Right.Kind.READ, key) == null;
+    /** Returns the parts of a range that a sender may read, in order and without overlaps. */
+    default List<KeyRange> readable(Sender sender, KeyRange range) {
+        return List.of(range);
     }
 
-    /** Returns why a sender may not publish on a channel, or null. */
-    default @Nullable StoreException refusalToPublish(Sender sender, byte[] channel) {
+    /** Returns why a sender may not publish a message, or null. */
+    default @Nullable StoreException refusalToPublish(Sender sender, byte[] channel, byte[] message) {
         return refusal(sender, Right.Kind.WRITE, channel);
     }
 }

@@ -2,10 +2,12 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Entry;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -16,7 +18,6 @@ import dev.varve.storage.index.IndexEntry;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -164,15 +165,18 @@ public final class StoredState implements StateReader {
     }
 
     @Override
-    public Predicate<byte[]> readable(Sender sender) {
+    public List<KeyRange> readable(Sender sender, KeyRange range) {
+        if (sender.equals(Sender.SYSTEM)) {
+            return List.of(range);
+        }
         User user = users.find(sender.user(), sender.secretId());
-        return key -> sender.equals(Sender.SYSTEM) || (user != null && user.may(Right.Kind.READ, key));
+        return user == null ? List.of() : ReadableRanges.of(user, range);
     }
 
     @Override
-    public @Nullable StoreException refusalToPublish(Sender sender, byte[] channel) {
+    public @Nullable StoreException refusalToPublish(Sender sender, byte[] channel, byte[] message) {
         return sender.equals(Sender.SYSTEM)
                 ? null
-                : CommandRights.refusalToPublish(users.find(sender.user(), sender.secretId()), channel);
+                : CommandRights.refusalToPublish(users.find(sender.user(), sender.secretId()), channel, message);
     }
 }

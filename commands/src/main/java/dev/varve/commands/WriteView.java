@@ -28,7 +28,6 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -289,21 +288,31 @@ final class WriteView extends LimitedView {
 
     @Override
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
+        prior.needThread();
+        for (KeyRange readable : state.readable(sender, range)) {
+            if (!scan(readable, visitor)) {
+                return;
+            }
+        }
+    }
+
+    /** Returns false if the visitor wants no more keys. */
+    private boolean scan(KeyRange range, KeyVisitor visitor) {
+        prior.spend(1 + changes.size(), 0);
         NavigableMap<byte[], Optional<KeyType>> own = new TreeMap<>(Arrays::compareUnsigned);
-        Predicate<byte[]> readable = state.readable(sender);
         changes.forEach((name, change) -> {
-            if (range.contains(name.key) && readable.test(name.key)) {
+            if (range.contains(name.key)) {
                 own.put(name.key, Optional.ofNullable(now(name, change)).map(StoredValue::type));
             }
         });
-        KeyScan.visit(
+        return KeyScan.visit(
                 range,
                 state,
                 prior,
                 own,
                 key -> {
                     countScannedKey();
-                    return !isInDeletedRange(key) && readable.test(key);
+                    return !isInDeletedRange(key);
                 },
                 visitor);
     }
@@ -383,7 +392,7 @@ final class WriteView extends LimitedView {
 
     @Override
     public void publish(byte[] channel, byte[] message, boolean sharded) {
-        StoreException refusal = state.refusalToPublish(sender, channel);
+        StoreException refusal = state.refusalToPublish(sender, channel, message);
         if (refusal != null) {
             throw refusal;
         }

@@ -7,12 +7,13 @@ import java.util.function.IntConsumer;
 public interface Audience {
 
     /** The audience of a store that no server serves. */
-    Audience NOBODY = (channel, sharded, spend) -> 0;
+    Audience NOBODY = (channel, message, sharded, spend) -> 0;
 
     /**
-     * Counts the subscriptions that match a channel. It never blocks.
+     * Counts the subscriptions that match a channel, without patterns whose user may not receive the message. It never
+     * blocks.
      *
      * @param spend receives the work before it is done, in the steps of {@code KeyView.spend}
      */
-    long receivers(byte[] channel, boolean sharded, IntConsumer spend);
+    long receivers(byte[] channel, byte[] message, boolean sharded, IntConsumer spend);
 }

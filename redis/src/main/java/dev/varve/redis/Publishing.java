@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.format.ClusterLevel;
 
@@ -19,8 +20,13 @@ public final class Publishing {
 
     private static void publish(Call call, boolean sharded, ReplyWriter out) {
         byte[] channel = channel(call, 1);
-        long receivers = call.node().audience().receivers(channel, sharded, call.view()::spend);
-        call.view().publish(channel, call.bytes(2), sharded);
+        if (ChannelRights.isOfSentinel(channel)) {
+            throw new CommandException("NOPERM only the server publishes on '" + call.shown(1)
+                    + "', because clients of Sentinel act on that channel. Use another name");
+        }
+        byte[] message = call.bytes(2);
+        long receivers = call.node().audience().receivers(channel, message, sharded, call.view()::spend);
+        call.view().publish(channel, message, sharded);
         out.integer(receivers);
     }
 

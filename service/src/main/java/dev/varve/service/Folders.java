@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,6 @@ public final class Folders {
             return range.before(folder);
         }
         byte[] end = KeyRange.prefix(folder).end();
-        return end == null ? new KeyRange(folder, folder) : ReadableKeys.intersection(range, KeyRange.atLeast(end));
+        return end == null ? new KeyRange(folder, folder) : ReadableRanges.intersection(range, KeyRange.atLeast(end));
     }
 }

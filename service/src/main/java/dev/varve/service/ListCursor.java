@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
@@ -83,7 +84,7 @@ final class ListCursor implements AutoCloseable {
         if (cursor == null) {
             // Values in a folder are never shown, so none is read ahead.
             boolean readAhead = query.withValues() && query.folders() == null;
-            cursor = stored.keys(ReadableKeys.intersection(rest, parts.get(part)), query.order(), readAhead);
+            cursor = stored.keys(ReadableRanges.intersection(rest, parts.get(part)), query.order(), readAhead);
         }
         return cursor;
     }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.redis.ItemReader;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -59,7 +60,7 @@ public final class RangeEntries implements AutoCloseable {
         this.store = reading.store;
         this.query = query;
         this.readable = query.isReadableOnly()
-                ? ReadableKeys.parts(reading.caller.current().user(), query.keys())
+                ? ReadableRanges.of(reading.caller.current().user(), query.keys())
                 : WHOLE;
         this.left = query.limit();
     }

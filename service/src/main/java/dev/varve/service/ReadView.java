@@ -12,7 +12,7 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.users.Right;
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Order;
@@ -218,11 +218,12 @@ final class ReadView implements KeyView, ReadCosts {
     @Override
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
         needThread();
-        try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false)) {
-            while (StoredRows.next(cursor, this)) {
-                spend(1);
-                ValueLimits.checkScanned(++scannedKeys);
-                if (caller.user().may(Right.Kind.READ, cursor.key())) {
+        spend(caller.user().rights().size());
+        for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
+            try (StoredCursor cursor = keys.keys(readable, Order.ASCENDING, false)) {
+                while (StoredRows.next(cursor, this)) {
+                    spend(1);
+                    ValueLimits.checkScanned(++scannedKeys);
                     requireTime(cursor.deadlineMicros());
                     if (!visitor.visit(cursor.key(), () -> Head.typeAt(cursor))) {
                         return;

@@ -2,7 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.users.Right;
+import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.User;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
@@ -10,11 +10,9 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Iterates over the keys that a user may read, in order. Each call may wait for the disk. Not thread-safe. */
@@ -32,44 +30,10 @@ final class ReadableKeys implements AutoCloseable {
     ReadableKeys(Reading reading, User user, List<KeyRange> within, byte @Nullable [] after) {
         List<KeyRange> readable = new ArrayList<>();
         for (KeyRange range : within) {
-            readable.addAll(parts(user, after == null ? range : range.after(after)));
+            readable.addAll(ReadableRanges.of(user, after == null ? range : range.after(after)));
         }
         this.reading = reading;
         this.ranges = readable.iterator();
-    }
-
-    /** Returns the parts of a range that a user may read, in order and without overlaps. */
-    static List<KeyRange> parts(User user, KeyRange range) {
-        return prefixes(user).stream()
-                .map(prefix -> intersection(range, KeyRange.prefix(prefix)))
-                .filter(common -> !common.isEmpty())
-                .toList();
-    }
-
-    /** Returns the prefixes of the user's rights, in order and without overlaps. */
-    private static List<byte[]> prefixes(User user) {
-        TreeSet<byte[]> all = new TreeSet<>(Arrays::compareUnsigned);
-        for (Right right : user.rights()) {
-            if (right.kind() != Right.Kind.MONITOR) {
-                all.add(right.prefix());
-            }
-        }
-        List<byte[]> found = new ArrayList<>();
-        for (byte[] prefix : all) {
-            if (!user.disabled()
-                    && (found.isEmpty() || !KeyRange.prefix(found.getLast()).contains(prefix))) {
-                found.add(prefix);
-            }
-        }
-        return found;
-    }
-
-    /** Returns the keys that are in both ranges. */
-    static KeyRange intersection(KeyRange one, KeyRange other) {
-        byte[] start = Arrays.compareUnsigned(one.start(), other.start()) >= 0 ? one.start() : other.start();
-        byte[] end = other.end();
-        KeyRange from = new KeyRange(start, one.end());
-        return end == null ? from : from.before(end);
     }
 
     /** Moves to the next key; returns false if there is none. */

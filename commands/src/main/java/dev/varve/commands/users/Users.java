@@ -69,6 +69,11 @@ public final class Users {
         return name.equals(User.ADMIN_SECRET) ? ADMINISTRATOR : table.get(name, secretId, clusterMicros);
     }
 
+    /** Returns the user of this name, whatever its secrets; null if there is none. Never waits. */
+    public @Nullable User named(String name) {
+        return name.equals(User.ADMIN_SECRET) ? ADMINISTRATOR : table.get(name);
+    }
+
     /** Returns the cluster time in microseconds since 1970. */
     public long nowMicros() {
         return clusterMicros.getAsLong();

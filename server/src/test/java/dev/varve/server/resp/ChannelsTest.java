@@ -165,6 +165,40 @@ class ChannelsTest extends WaitingFixture {
     }
 
     @Test
+    void noClientSpeaksForTheServer() throws Exception {
+        RedisSocket one = connectAs("one", "{'write':'@redis-db/1/'}");
+        RedisSocket two = subscribe(connectAs("two", "{'write':'@redis-db/2/'}"), "PSUBSCRIBE *");
+        RedisSocket all = subscribe(connect(), "PSUBSCRIBE *");
+
+        assertThat(call(other, "PUBLISH +switch-master forged")).startsWith("-NOPERM only the server");
+        for (String channel : List.of("+switch-master", "-sdown", "__keyevent@2__:expired", "__keyspace@2__:k")) {
+            assertThat(call(one, "PUBLISH " + channel + " k")).startsWith("-NOPERM");
+            assertThat(call(one, "EVAL return(redis.call('publish',ARGV[1],'k')) 0 " + channel))
+                    .contains("NOPERM");
+        }
+        assertThat(call(one, "PUBLISH __keyevent@1__:expired k")).isEqualTo(":1");
+        assertThat(call(one, "PUBLISH +4618471 call")).isEqualTo(":2");
+
+        assertThat(next(two)).isEqualTo("*4 pmessage * +4618471 call");
+        assertThat(next(all)).isEqualTo("*4 pmessage * __keyevent@1__:expired k");
+    }
+
+    @Test
+    void countsAndListsLeaveOutWhatBelongsToOthers() throws Exception {
+        subscribe(connectAs("stranger", "{'read':'b/'}"), "PSUBSCRIBE *x", "PSUBSCRIBE b/*");
+        subscribe(connectAs("owner", "{'write':'a/'}"), "PSUBSCRIBE *");
+        subscribe(connect(), "PSUBSCRIBE a/*", "SUBSCRIBE __keyspace@1__:k", "SUBSCRIBE __keyspace@2__:secret");
+        RedisSocket owner = connectAs("owner", "{'write':'a/'}");
+
+        assertThat(call(owner, "PUBLISH a/x 1")).isEqualTo(":2");
+        assertThat(call(owner, "PUBSUB NUMPAT")).isEqualTo(":2");
+        assertThat(call(other, "PUBSUB NUMPAT")).isEqualTo(":4");
+        RedisSocket first = connectAs("first", "{'read':'@redis-db/1/'}");
+        assertThat(call(first, "PUBSUB CHANNELS")).isEqualTo("*1 __keyspace@1__:k");
+        assertThat(call(first, "PUBSUB NUMSUB __keyspace@2__:secret")).startsWith("-NOPERM");
+    }
+
+    @Test
     void aSubscriberThatLosesItsRightGetsNothingMoreAndIsClosed() throws Exception {
         RedisSocket exact = subscribe(connectAs("fickle", "{'read':'a'},{'read':'b'}"), "SUBSCRIBE a");
         RedisSocket pattern = subscribe(connectAs("fickle", "{'read':'a'},{'read':'b'}"), "PSUBSCRIBE *");

@@ -1,5 +1,7 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.users.ChannelRights;
+import dev.varve.commands.users.User;
 import dev.varve.redis.Glob;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -19,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /**
  * Counts the subscribers of all nodes, for {@code PUBSUB}. A node that does not answer within a second is left out.
@@ -64,17 +67,16 @@ public final class ChannelCensus {
     /** Returns the channels that have subscribers, match a pattern, and are readable for the caller. */
     public CompletionStage<List<byte[]>> channels(Caller caller, SubscriptionKind kind, byte[] pattern) {
         caller.require(Permission.ANY_USER);
-        return ask(kind, MATCHING, List.of(pattern))
+        return matching(caller, kind, pattern)
                 .thenApply(counts -> counts.keySet().stream()
-                        .filter(channel -> Channels.mayRead(caller, channel))
+                        .filter(channel -> Channels.mayRead(caller, channel)) // Older nodes report all.
                         .toList());
     }
 
-    /** Returns the number of different patterns that have subscribers. */
+    /** Returns the number of different patterns that the caller has subscribed to, or may read as channels. */
     public CompletionStage<Integer> patterns(Caller caller) {
         caller.require(Permission.ANY_USER);
-        return ask(SubscriptionKind.PATTERN, MATCHING, List.of(Names.bytes("*")))
-                .thenApply(Map::size);
+        return matching(caller, SubscriptionKind.PATTERN, Names.bytes("*")).thenApply(Map::size);
     }
 
     /** Returns the number of subscribers of each channel. The caller needs the right to read them. */
@@ -86,6 +88,11 @@ public final class ChannelCensus {
                 .thenApply(counts -> names.stream()
                         .map(name -> counts.getOrDefault(name, 0L))
                         .toList());
+    }
+
+    /** Each node leaves out what the user may not see, before anything counts against a limit. */
+    private CompletionStage<NavigableMap<byte[], Long>> matching(Caller caller, SubscriptionKind kind, byte[] pattern) {
+        return ask(kind, MATCHING, List.of(pattern, Names.bytes(caller.name())));
     }
 
     private CompletionStage<NavigableMap<byte[], Long>> ask(SubscriptionKind kind, byte form, List<byte[]> names) {
@@ -149,18 +156,30 @@ public final class ChannelCensus {
         ByteArrayOutputStream answer = new ByteArrayOutputStream();
         answer.write(COMPLETE);
         Glob pattern = question.get() == MATCHING ? new Glob(read(question)) : null;
-        long deadline = ticker.getAsLong() + SEARCH_NANOS_MAX;
+        Predicate<Topic> shown = pattern == null || !question.hasRemaining() ? topic -> true : shownTo(read(question));
+        long searchNanos = 0;
         for (Topic topic :
                 pattern == null ? named(kind, question) : channels.topics().all(kind)) {
+            if (!shown.test(topic)) {
+                continue;
+            }
+            long begin = ticker.getAsLong();
             if (pattern == null || pattern.matches(topic.bytes)) {
                 write(answer, topic.bytes);
                 write(answer, topic.count());
             }
-            if (answer.size() > BYTES_MAX || (pattern != null && ticker.getAsLong() - deadline > 0)) {
+            searchNanos += ticker.getAsLong() - begin;
+            if (answer.size() > BYTES_MAX || (pattern != null && searchNanos > SEARCH_NANOS_MAX)) {
                 return new byte[] {TOO_LARGE};
             }
         }
         return answer.toByteArray();
+    }
+
+    private Predicate<Topic> shownTo(byte[] name) {
+        User user = channels.topics().user(Names.of(name));
+        return topic ->
+                user != null && (topic.users.containsKey(user.name()) || ChannelRights.mayRead(user, topic.bytes));
     }
 
     private List<Topic> named(SubscriptionKind kind, ByteBuffer names) {

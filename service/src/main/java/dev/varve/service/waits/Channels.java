@@ -1,7 +1,6 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.users.ChannelRights;
-import dev.varve.commands.users.Right;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Database;
 import dev.varve.redis.Publishing;
@@ -36,7 +35,7 @@ public final class Channels implements AutoCloseable {
     private final int databases;
     private final LogFollower follower;
     private final Deliveries deliveries;
-    private final Topics topics = new Topics();
+    private final Topics topics;
 
     /** The clients that have a subscription. Belongs to the follower's thread. */
     private final Set<Subscriptions> clients = new LinkedHashSet<>();
@@ -65,6 +64,7 @@ public final class Channels implements AutoCloseable {
     public Channels(ServedStore served, WaitingMemory memory, int databases) {
         this.memory = memory;
         this.databases = databases;
+        this.topics = new Topics(name -> served.users().known().named(name));
         this.follower = new LogFollower("varve-channels", served, new Published());
         this.deliveries = new Deliveries(follower::pause);
     }
@@ -124,7 +124,7 @@ public final class Channels implements AutoCloseable {
     }
 
     static boolean mayRead(Caller caller, byte[] channel) {
-        return ChannelRights.may(caller.user(), Right.Kind.READ, channel);
+        return ChannelRights.mayRead(caller.user(), channel);
     }
 
     private void deliver(Topic topic, Message message) {

@@ -26,7 +26,7 @@ public final class Message {
         this.forAll = forAll;
     }
 
-    /** A message from a client, for users who may read its channel. */
+    /** A message from a client. An older leader takes messages on Sentinel's channels, which are for nobody. */
     static Message published(byte[] channel, byte[] payload, boolean sharded) {
         return new Message(channel, payload, sharded, null, false);
     }
@@ -59,7 +59,7 @@ public final class Message {
             return caller.has(Permission.ANY_USER);
         }
         return key == null
-                ? ChannelRights.may(caller.user(), Right.Kind.READ, channel)
+                ? ChannelRights.may(caller.user(), Right.Kind.READ, channel, payload)
                 : caller.user().may(Right.Kind.READ, key);
     }
 }

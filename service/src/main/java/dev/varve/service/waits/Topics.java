@@ -1,5 +1,8 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.users.ChannelRights;
+import dev.varve.commands.users.Right;
+import dev.varve.commands.users.User;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Glob;
 import dev.varve.service.ServiceException;
@@ -11,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +44,9 @@ final class Topics implements Audience {
         /** Each with the user who has subscribed. */
         final Map<Subscriber, String> subscribers = new LinkedHashMap<>(2);
 
+        /** The number of subscriptions of each user; empty unless this is a pattern. Any thread may read it. */
+        final Map<String, Integer> users;
+
         private final @Nullable Glob pattern;
         private volatile int count;
 
@@ -47,6 +54,7 @@ final class Topics implements Audience {
             this.name = name;
             this.bytes = Names.bytes(name);
             this.pattern = kind == SubscriptionKind.PATTERN ? new Glob(bytes) : null;
+            this.users = pattern == null ? Map.of() : new ConcurrentHashMap<>(2);
         }
 
         boolean isPattern() {
@@ -72,12 +80,15 @@ final class Topics implements Audience {
         int weight;
     }
 
+    private final Function<String, @Nullable User> users;
     private final Map<String, Share> shares = new HashMap<>();
     private final Map<SubscriptionKind, Map<String, Topic>> byKind = new EnumMap<>(SubscriptionKind.class);
     private volatile int weight;
     private int notified;
 
-    Topics() {
+    /** @param users finds a user by its name */
+    Topics(Function<String, @Nullable User> users) {
+        this.users = users;
         for (SubscriptionKind kind : SubscriptionKind.values()) {
             byKind.put(kind, new ConcurrentHashMap<>());
         }
@@ -151,6 +162,7 @@ final class Topics implements Audience {
         if (!topic.isPattern()) {
             return;
         }
+        topic.users.merge(user, sign, (count, more) -> count + more == 0 ? null : count + more);
         Share share = shares.computeIfAbsent(user, absent -> new Share());
         int before = share.patterns.size();
         share.patterns.merge(topic.name, sign, (count, more) -> count + more == 0 ? null : count + more);
@@ -187,10 +199,31 @@ final class Topics implements Audience {
     }
 
     @Override
-    public long receivers(byte[] channel, boolean sharded, IntConsumer spend) {
+    public long receivers(byte[] channel, byte[] message, boolean sharded, IntConsumer spend) {
         spend.accept(sharded ? 1 : 1 + weight * (1 + channel.length / STEP_BYTES));
         long[] sum = {0};
-        forEachMatch(channel, sharded, topic -> sum[0] += topic.count);
+        forEachMatch(
+                channel,
+                sharded,
+                topic -> sum[0] += topic.isPattern() ? receivers(topic, channel, message) : topic.count);
         return sum[0];
+    }
+
+    /** Leaves out the users who do not get the message, since a publisher could otherwise spell their patterns. */
+    private int receivers(Topic pattern, byte[] channel, byte[] message) {
+        int sum = 0;
+        for (Map.Entry<String, Integer> subscribed : pattern.users.entrySet()) {
+            User user = user(subscribed.getKey());
+            if (user != null && ChannelRights.may(user, Right.Kind.READ, channel, message)) {
+                sum += subscribed.getValue();
+            }
+        }
+        return sum;
+    }
+
+    /** Returns a user with the rights that this node knows, or null. */
+    @Nullable
+    User user(String name) {
+        return users.apply(name);
     }
 }
