@@ -32,6 +32,9 @@ public final class Memtable {
      */
     static final int UNLINKED_MAX = 1 << 17;
 
+    /** So many versions of hot keys are linked at the end of a batch, if they are most of the unlinked nodes. */
+    static final int REPEATED_MAX = 1 << 10;
+
     /** A use of the order is noted only after so many more entries, since readers would contend for the field. */
     private static final int NOTED_ENTRIES = 1 << 10;
 
@@ -65,6 +68,9 @@ public final class Memtable {
     private long seed = 0x9E3779B97F4A7C15L;
     private int count;
     private int rowCount;
+
+    /** At most so many unlinked nodes have the key of a recent node. */
+    private int repeated;
 
     /** The number of entries that {@link CacheUpdates} has reported. For the thread that adds. */
     int reported;
@@ -167,6 +173,7 @@ public final class Memtable {
                 && nodes.compareKey(previous, indexKey, keyLength) == 0;
         nodes.setBucketLinks(node, previous, repeats ? nodes.other(previous) : previous);
         nodes.setArrival(count, digests.of(indexKey, keyLength) << Nodes.ADDRESS_BITS | node);
+        repeated += repeats ? 1 : 0;
         used = end;
         entries.setRelease(++count);
         usedBytes.setRelease(used + (long) Long.BYTES * count);
@@ -184,12 +191,22 @@ public final class Memtable {
      */
     public void endBatch() {
         boolean wanted = count < orderedUntil;
-        if (wanted || count - list.linked() >= UNLINKED_MAX) {
+        int unlinked = unlinked();
+        repeated = Math.min(repeated, unlinked);
+        // Otherwise the next range would sort all versions of a hot key, only to skip them.
+        boolean hot = repeated >= REPEATED_MAX && repeated > unlinked - unlinked / 4;
+        if (wanted || hot || unlinked >= UNLINKED_MAX) {
             list.link(count);
+            repeated = 0;
         }
         if (ordered != wanted) {
             ordered = wanted;
         }
+    }
+
+    /** The number of nodes that the next cursor has to link. */
+    int unlinked() {
+        return entries() - list.linked();
     }
 
     private int randomHeight() {

@@ -57,6 +57,11 @@ final class MemtableCursor implements IndexCursor {
     public boolean previous() {
         int before = list.findLess(key, keyLength, revision());
         for (int next = list.next(before, 0); next != node; next = list.next(before, 0)) {
+            if (readRevision != null
+                    && nodes.revision(next) == revision()
+                    && nodes.compareKey(next, key, keyLength) == 0) {
+                return at(next); // The last change of the key in this write hides the others.
+            }
             before = next; // It has the same key and revision, and was added later.
         }
         if (readRevision != null && staysLongInKey(before)) {

@@ -675,4 +675,47 @@ class MemtableTest {
                 .as("one in a hundred")
                 .hasSizeLessThan(20);
     }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void theFirstRangeNeitherSortsNorVisitsTheVersionsOfAHotKey(boolean ascending) throws IOException {
+        Memtable large = new Memtable(Arena.ofAuto().allocate(8 << 20, 8), KeyDigests.PLAIN);
+        for (int revision = 1; revision <= 60_000; revision++) {
+            assertThat(put(large, "hot", revision, "v" + revision)).isTrue();
+            large.endBatch();
+        }
+        assertThat(large.unlinked()).isLessThanOrEqualTo(Memtable.REPEATED_MAX);
+
+        IndexCursor cursor = large.cursor(() -> 60_000);
+        List<String> visited = new ArrayList<>();
+        for (boolean found = ascending ? cursor.seek(null) : cursor.seekBefore(null);
+                found;
+                found = ascending ? cursor.next() : cursor.previous()) {
+            visited.add(text(cursor));
+        }
+        assertThat(visited).contains("hot@60000=v60000").hasSizeLessThan(10);
+    }
+
+    @Test
+    void theHeadOfAGrowingCollectionDoesNotHaveItsRowsLinked() {
+        for (int revision = 1; revision <= 2 * Memtable.REPEATED_MAX; revision++) {
+            put("head", revision, "v");
+            put("row" + revision, revision, "v");
+            memtable.endBatch();
+        }
+        assertThat(memtable.unlinked()).isEqualTo(memtable.entries());
+    }
+
+    @Test
+    void aReverseRangeSkipsTheChangesThatOneWriteHasReplaced() throws IOException {
+        for (int change = 1; change <= 1000; change++) {
+            put("k", 7, "v" + change);
+        }
+        IndexCursor cursor = memtable.cursor(() -> 7);
+        List<String> visited = new ArrayList<>();
+        for (boolean found = cursor.seekBefore(null); found; found = cursor.previous()) {
+            visited.add(text(cursor));
+        }
+        assertThat(visited).containsExactly("k@7=v1", "k@7=v1000");
+    }
 }
