@@ -27,6 +27,13 @@ final class ObjectCommands {
             "REFCOUNT <key>",
             "    Always 1.");
 
+    private static final List<String> MEMORY_HELP = List.of(
+            "MEMORY <subcommand> [<argument> ...]. Subcommands are:",
+            "USAGE <key> [SAMPLES <count>]",
+            "    The bytes of a key and its value. SAMPLES has no effect.",
+            "HELP",
+            "    Show this list.");
+
     private ObjectCommands() {}
 
     static Family family() {
@@ -38,11 +45,7 @@ final class ObjectCommands {
     private static Plan object(Arguments arguments, Function<byte[], Operation> read) {
         String subcommand = arguments.shown(1).toLowerCase(Locale.ROOT);
         if (subcommand.equals("help")) {
-            requireSize(arguments.size() == 2, "object|help");
-            return Plan.reply(out -> {
-                out.array(HELP.size());
-                HELP.forEach(out::simple);
-            });
+            return help(arguments, "object", HELP);
         }
         Plan.SingleReply reply = switch (subcommand) {
             case "encoding" -> (result, out) -> out.bulk(encoding(result));
@@ -75,7 +78,9 @@ final class ObjectCommands {
 
     /** {@code MEMORY USAGE key [SAMPLES count]}. */
     private static Plan memory(Arguments arguments, Function<byte[], Operation> read) {
-        if (!arguments.is(1, "USAGE")) {
+        if (arguments.is(1, "HELP")) {
+            return help(arguments, "memory", MEMORY_HELP);
+        } else if (!arguments.is(1, "USAGE")) {
             throw CommandException.unknownSubcommand(arguments, "memory");
         }
         requireSize(arguments.size() >= 3, "memory|usage");
@@ -84,6 +89,14 @@ final class ObjectCommands {
         }
         long keyBytes = ENTRY_BYTES + (long) arguments.bytes(2).length;
         return ofKey(read.apply(arguments.key(2)), (result, out) -> out.integer(keyBytes + Inspect.sizeOf(result)));
+    }
+
+    private static Plan help(Arguments arguments, String command, List<String> lines) {
+        requireSize(arguments.size() == 2, command + "|help");
+        return Plan.reply(out -> {
+            out.array(lines.size());
+            lines.forEach(out::simple);
+        });
     }
 
     private static Plan ofKey(Operation read, Plan.SingleReply reply) {

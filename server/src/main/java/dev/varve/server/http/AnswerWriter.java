@@ -5,6 +5,7 @@ import static dev.varve.server.http.HeadWriter.ascii;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.Problem;
+import dev.varve.server.net.Refusals;
 import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -274,7 +275,9 @@ final class AnswerWriter {
      */
     ByteBuf problem(ByteBufAllocator allocator, Request request, boolean close, Problem problem, long keyRevision) {
         ErrorCode code = problem.code();
-        byte[] body = problem.toJson();
+        RequestHead asked = request.head();
+        boolean isRead = asked != null && (asked.method().equals("GET") || asked.headOnly());
+        byte[] body = (isRead ? Refusals.ofRead(problem) : problem).toJson();
         head.begin(code.status());
         if (keyRevision > 0) {
             head.tag(keyRevision);

@@ -14,9 +14,11 @@ import dev.varve.service.admin.UserAdmin.Expected;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Shows and changes users. */
@@ -33,13 +35,27 @@ final class UserEndpoints {
             Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret),
             Endpoint.read("/v1/whoami", Permission.ANY_USER, OperationKind.OTHER, parameters -> UserEndpoints::whoami));
 
+    /** As a small request, the list does not wait for the memory of large ones. */
+    private static final long LIST_BYTES = 16 << 10;
+
     private UserEndpoints() {}
 
     // ---- Showing ----
 
+    /** Thousands of users with hundreds of rights each would take too long for the event loop. */
     private static void list(HttpConnection connection, Request request, byte[] body) {
-        List<UserStatus> users = connection.server().users().users(request.caller());
-        connection.json(request, AnswerWriter.utf8(UserStatus.toJson(users)));
+        ServerContext server = connection.server();
+        Supplier<byte[]> json =
+                () -> AnswerWriter.utf8(UserStatus.toJson(server.users().users(request.caller())));
+        ReportAnswer.send(
+                connection,
+                request,
+                LIST_BYTES,
+                () -> CompletableFuture.supplyAsync(json, work -> {
+                    if (!server.readPool().goOn(work)) {
+                        throw new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping");
+                    }
+                }));
     }
 
     private static Endpoint.Handler get(Parameters parameters) {

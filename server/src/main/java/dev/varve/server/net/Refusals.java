@@ -2,6 +2,7 @@ package dev.varve.server.net;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import java.util.regex.Pattern;
 
 /** The errors that any request can get, whatever its protocol and operation. */
 public final class Refusals {
@@ -13,7 +14,23 @@ public final class Refusals {
             "The deadline of the request passed before the store could process it.",
             "Try again later, or allow more time with ?timeout=; nothing was changed.");
 
+    private static final Pattern NO_EFFECT =
+            Pattern.compile("[;.] nothing was (?:changed|written)(?=\\.?$)", Pattern.CASE_INSENSITIVE);
+
     private Refusals() {}
+
+    /**
+     * Returns an error as the answer to a read. Reads and writes share most errors, which end with the assurance that
+     * nothing was changed. That would tell a reader that the request was taken for a write.
+     */
+    public static Problem ofRead(Problem problem) {
+        return new Problem(
+                problem.code(), withoutEffect(problem.detail()), withoutEffect(problem.remedy()), problem.condition());
+    }
+
+    private static String withoutEffect(String text) {
+        return text.contains("othing was") ? NO_EFFECT.matcher(text).replaceFirst("") : text;
+    }
 
     /** The server has too many requests in progress, or too little memory. */
     public static Problem overloaded(String detail) {

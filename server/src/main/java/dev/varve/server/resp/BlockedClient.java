@@ -205,7 +205,7 @@ final class BlockedClient implements Waiter {
     }
 
     private static ServiceException stopping() {
-        return new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping; nothing was changed");
+        return new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping");
     }
 
     private void interrupt(Runnable answer) {

@@ -143,10 +143,11 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
                 .lines()
                 .map(line -> List.of(line.split(" ", -1)))
                 .toList();
+        // Set.copyOf would take quadratic time for ids with similar hashes.
         Map<String, Set<String>> filters = new HashMap<>();
         lines.stream()
                 .skip(1)
-                .forEach(words -> filters.put(words.getFirst(), Set.copyOf(words.subList(1, words.size()))));
+                .forEach(words -> filters.put(words.getFirst(), new HashSet<>(words.subList(1, words.size()))));
         return new ClientQuestion(
                 Action.valueOf(lines.getFirst().getFirst()),
                 Long.parseLong(lines.getFirst().getLast()),

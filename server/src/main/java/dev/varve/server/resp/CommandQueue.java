@@ -26,6 +26,9 @@ final class CommandQueue {
     /** The memory for the reply to a command that describes the server. */
     private static final long DESCRIPTION_BYTES = 16 << 10;
 
+    /** {@code EXEC} answers the commands that {@linkplain RespCommand#surveysServer survey the server} in one go. */
+    private static final int SURVEYS_MAX = 100;
+
     /** A transaction that has not grown for so long is discarded if requests wait for its memory. */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -57,6 +60,7 @@ final class CommandQueue {
 
     private long memoryBytes;
     private long grownNanos;
+    private int surveys;
 
     CommandQueue(RespConnection connection) {
         this.connection = connection;
@@ -88,6 +92,11 @@ final class CommandQueue {
     /** @throws CommandException if the transaction becomes too large. It is not carried out then */
     void add(RespCommand command, Arguments arguments) {
         if (broken == null) {
+            if (command.surveysServer() && ++surveys > SURVEYS_MAX) {
+                giveUp(PREVIOUS_ERRORS);
+                throw new CommandException("ERR the transaction has too many commands that ask about the server, the"
+                        + " limit is " + SURVEYS_MAX + ". Send them outside the transaction");
+            }
             long bytes = arguments.sizeBytes();
             grow(
                     bytes + SizeLimits.CHANGE_BYTES,
@@ -182,6 +191,7 @@ final class CommandQueue {
         watched = newWatched();
         open = false;
         broken = null;
+        surveys = 0;
         sizeBytes = 0;
         memoryBytes = 0;
         share.reduce(0);

@@ -63,9 +63,10 @@ final class CommandTable {
         plan("slowlog -2 0 0 0 slow - get:-2,len:2,reset:2,help:2", SlowLogCommand::slowlog);
         plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);
+        List.of("acl", "client", "command", "config", "module").forEach(CommandTable::help);
         subcommands("xgroup", "create:-5,createconsumer:5,delconsumer:5,destroy:4,setid:-5,help:2");
         subcommands("xinfo", "consumers:4,groups:3,stream:-3,help:2");
-        subcommands("memory", "usage:-3");
+        subcommands("memory", "usage:-3,help:2");
         subcommands("object", "encoding:3,refcount:3,idletime:3,freq:3,help:2");
 
         // Outside transactions these go through the keys in parts, and share the threads with other reads.
@@ -133,6 +134,11 @@ final class CommandTable {
 
     private static void subcommands(String name, String list) {
         add(Objects.requireNonNull(COMMANDS.get(name), name).withSubcommands(list));
+    }
+
+    /** Adds the subcommand {@code HELP} to a command. */
+    private static void help(String name) {
+        add(Objects.requireNonNull(COMMANDS.get(name), name).withHelp(Help.of(name)));
     }
 
     /** Adds the two commands that begin and end one kind of subscription. */

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
@@ -37,10 +38,13 @@ final class Configuration {
 
     private static final String SLOWER_THAN = "slowlog-log-slower-than";
 
+    /** The limit for the patterns of one command. Each of their bytes may be compared with each of all names. */
+    private static final int PATTERN_BYTES_MAX = 1 << 10;
+
     /** A setting. Its second function checks a new value, and returns what sets it. */
     private record Setting(Supplier<String> value, Function<String, Runnable> change) {}
 
-    private final Map<String, Setting> settings = new TreeMap<>();
+    private final NavigableMap<String, Setting> settings = new TreeMap<>();
 
     Configuration(RespOptions options, Scripts scripts, SlowLog slow) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
@@ -121,9 +125,17 @@ final class Configuration {
 
     private Plan get(Arguments arguments) {
         Map<String, String> found = new TreeMap<>();
+        long patternBytes = 0;
         for (int i = 2; i < arguments.size(); i++) {
-            Glob pattern = new Glob(arguments.text(i).toLowerCase(Locale.ROOT).getBytes(StandardCharsets.ISO_8859_1));
-            settings.forEach((name, setting) -> {
+            String asked = arguments.text(i).toLowerCase(Locale.ROOT);
+            Glob pattern = new Glob(asked.getBytes(StandardCharsets.ISO_8859_1));
+            boolean isName = pattern.prefix().length == asked.length();
+            patternBytes += isName ? 0 : asked.length();
+            if (patternBytes > PATTERN_BYTES_MAX) {
+                throw new CommandException("ERR the patterns are too long, the limit is " + PATTERN_BYTES_MAX
+                        + " bytes for all. Use CONFIG GET *");
+            }
+            (isName ? settings.subMap(asked, true, asked, true) : settings).forEach((name, setting) -> {
                 if (pattern.matches(name.getBytes(StandardCharsets.ISO_8859_1))) {
                     found.put(name, setting.value.get());
                 }

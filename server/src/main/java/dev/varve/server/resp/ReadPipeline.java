@@ -40,7 +40,7 @@ final class ReadPipeline extends Pipeline {
 
     @Override
     public void failed(ServiceException failure) {
-        refuse(Errors.problem(failure));
+        refuse(Refusals.ofRead(Errors.problem(failure)));
     }
 
     @Override

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Keys;
+import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.Task;
@@ -12,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,6 +122,22 @@ record RespCommand(
         return new RespCommand(name, arity, keys, categories, flags, handler, planner, subcommands(list));
     }
 
+    /** Returns this command with the further subcommand {@code HELP}. */
+    RespCommand withHelp(Plan help) {
+        Map<String, Integer> all = new HashMap<>(subcommands);
+        all.put("help", 2);
+        Planner others = Objects.requireNonNull(planner, name);
+        Planner helping = (connection, arguments) -> asksForHelp(arguments) ? help : others.plan(connection, arguments);
+        Handler planned = running(helping);
+        Handler handling = (connection, request, arguments) ->
+                (asksForHelp(arguments) ? planned : handler).handle(connection, request, arguments);
+        return new RespCommand(name, arity, keys, categories, flags, handling, helping, all);
+    }
+
+    private static boolean asksForHelp(Arguments arguments) {
+        return arguments.size() == 2 && arguments.is(1, "HELP");
+    }
+
     /** Returns this command with another handler. Transactions still use its planner. */
     RespCommand handledBy(Handler other) {
         return new RespCommand(name, arity, keys, categories, flags, other, planner, subcommands);
@@ -207,6 +225,14 @@ record RespCommand(
     boolean describesServer() {
         return switch (name) {
             case "command", "info", "config", "client" -> true;
+            default -> false;
+        };
+    }
+
+    /** Returns whether the event loop itself may work for up to a millisecond on the reply. */
+    boolean surveysServer() {
+        return switch (name) {
+            case "command", "info", "config", "slowlog", "sentinel", "wait" -> true;
             default -> false;
         };
     }

@@ -20,6 +20,9 @@ final class ServerCommands {
     /** Redis refuses a timeout that overflows when it is added to the time of day. */
     private static final long TIMEOUT_MILLIS_MAX = Long.MAX_VALUE - (1L << 41);
 
+    /** More than there are commands. The reply for a name is many times as long as the name. */
+    private static final int NAMES_MAX = 500;
+
     private ServerCommands() {}
 
     // ---- COMMAND ----
@@ -36,6 +39,10 @@ final class ServerCommands {
         }
         if (arguments.is(1, "DOCS")) {
             return Plan.reply(out -> out.map(0)); // redis-cli has its own descriptions.
+        }
+        if (arguments.size() - 2 > NAMES_MAX) {
+            throw new CommandException("ERR the command has " + (arguments.size() - 2) + " names, the limit is "
+                    + NAMES_MAX + ". Without names, it describes all commands");
         }
         List<@Nullable RespCommand> asked = arguments.size() == 2
                 ? CommandTable.all()
