@@ -39,7 +39,7 @@ final class KeyRowsModelTest {
 
     private record Proposed(WriteBatch batch, WriteCallback callback) {}
 
-    private final Random random = new Random(Long.getLong("rows.seed", 1));
+    private final Random random = new Random(Long.getLong("rows.seed", Long.getLong("varve.sample", 0) + 1));
     private final Queue<Proposed> proposed = new ConcurrentLinkedQueue<>();
     private final Queue<Runnable> reports = new ConcurrentLinkedQueue<>();
     private final ManualExecutor pool = new ManualExecutor();

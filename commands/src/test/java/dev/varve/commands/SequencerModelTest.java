@@ -22,7 +22,7 @@ final class SequencerModelTest {
     @Test
     void everyAnswerIsThatOfASequentialExecution(@TempDir Path directory) {
         Long onlySeed = Long.getLong("sequencer.seed");
-        long first = onlySeed != null ? onlySeed : 1;
+        long first = onlySeed != null ? onlySeed : Long.getLong("varve.sample", 0) + 1;
         long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 3000);
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
         try (ExecutorService committer = Executors.newSingleThreadExecutor();

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * An AOT cache of the program under test, made once for all tests. With it a server takes half the processor time until
- * it is ready, and the tests start hundreds of them.
+ * An AOT cache of the program under test, made once for each build. With it a server takes half the processor time
+ * until it is ready, and the tests start hundreds of them.
  */
 final class AotCache {
 
@@ -35,13 +35,19 @@ final class AotCache {
             return List.of(); // No cache can be made of classes in directories.
         }
         try {
-            Files.deleteIfExists(cache);
             delete(training);
-            record(cache, training);
+            Files.createDirectories(training);
+            if (!Program.isOlderThan(cache)) {
+                Files.deleteIfExists(cache);
+                record(cache, training);
+            }
             // Some caches have every JVM crash that starts with them.
             Process start = Program.start(Program.plainCommand(options, List.of("--version")), training.resolve("out"));
             boolean works = Files.exists(cache) && Program.exitCode(start) == 0;
             delete(training);
+            if (!works) {
+                Files.deleteIfExists(cache);
+            }
             return works ? options : List.of();
         } catch (IOException | RuntimeException | AssertionError e) {
             System.out.println("The tests run without an AOT cache, so they take longer: " + e);

@@ -8,6 +8,7 @@ import dev.varve.cli.inspect.VerifyCommand;
 import dev.varve.client.VarveClient;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Seeds;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -46,7 +47,7 @@ class BitFlipTest {
     @TempDir
     private Path directory;
 
-    private final long seed = Long.getLong("varve.seed", System.nanoTime());
+    private final long seed = Seeds.fresh();
     private final SplittableRandom random = new SplittableRandom(seed);
     private final Map<String, String> expected = new TreeMap<>();
     private final Map<FileKind, Integer> flips = new TreeMap<>();

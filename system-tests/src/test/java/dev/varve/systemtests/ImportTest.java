@@ -1,9 +1,10 @@
 package dev.varve.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.varve.client.VarveClient;
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,9 +34,8 @@ class ImportTest {
 
     @BeforeEach
     void findSources() {
-        assumeThat(SOURCES)
-                .as("The JDK at %s has no lib/src.zip, the input of this test: use one that has its sources.", SOURCES)
-                .exists();
+        assumeTrue(
+                Files.exists(SOURCES), () -> MissingTool.skip(SOURCES + " is missing: use a JDK that has its sources"));
         output = directory.resolve("commands.log");
     }
 

@@ -33,7 +33,7 @@ class KillTest {
     private static final long AFTER_LAST_WRITE_NANOS_MAX = 5_000_000;
     private static final long OPENING_NANOS_MAX = 1_000_000_000;
 
-    private final long seed = Long.getLong("varve.seed", System.nanoTime());
+    private final long seed = Seeds.fresh();
     private final SplittableRandom random = new SplittableRandom(seed);
     private int kills;
     private int killsWhileOpening;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.varve.testkit.MissingTool;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -135,7 +136,9 @@ class NetworkPageTest {
     }
 
     private void assumeInstalled(String program) throws Exception {
-        assumeTrue(Program.exitCode(machines.run("command -v " + program, "own")) == 0, program + " is not installed");
+        assumeTrue(
+                Program.exitCode(machines.run("command -v " + program, "own")) == 0,
+                () -> MissingTool.skip(program + " is not installed"));
     }
 
     private void awaitWhileRunning(Process program, Callable<Boolean> condition) throws Exception {

@@ -39,6 +39,12 @@ public final class Program {
         return CLASS_PATH.stream().allMatch(entry -> entry.endsWith(".jar"));
     }
 
+    /** Returns whether a file exists, and was written after all jars of the program. */
+    static boolean isOlderThan(Path file) {
+        long written = file.toFile().lastModified();
+        return CLASS_PATH.stream().allMatch(entry -> new File(entry).lastModified() < written);
+    }
+
     /** The command line that the launcher becomes. */
     public static List<String> command(List<String> jvmOptions, List<String> arguments) {
         return plainCommand(

@@ -2,6 +2,7 @@ package dev.varve.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -28,9 +29,11 @@ final class SmallDisk implements AutoCloseable {
      */
     static @Nullable SmallDisk mount(Path root, int mebibytes) throws IOException, InterruptedException {
         Files.createDirectories(root);
-        return run("mount", "-t", "tmpfs", "-o", "size=" + mebibytes + "m", "varve-test", root.toString())
-                ? new SmallDisk(root)
-                : null;
+        if (run("mount", "-t", "tmpfs", "-o", "size=" + mebibytes + "m", "varve-test", root.toString())) {
+            return new SmallDisk(root);
+        }
+        System.out.println(MissingTool.skip("no disk will be full: only root can mount a file system"));
+        return null;
     }
 
     Path root() {

@@ -1,7 +1,8 @@
 package dev.varve.systemtests;
 
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,9 +29,7 @@ final class Strace implements AutoCloseable {
      */
     static Strace onEverySync(ServerProcess server, Path directory, String effect)
             throws IOException, InterruptedException {
-        assumeThat(onPath())
-                .as("There is no strace on the PATH: install the package of that name.")
-                .isTrue();
+        assumeTrue(onPath(), () -> MissingTool.skip("strace is not installed"));
         Path output = directory.resolve("strace.log");
         Process strace = Program.start(
                 List.of(
@@ -47,9 +46,9 @@ final class Strace implements AutoCloseable {
                 output);
         server.await(
                 "strace is attached", () -> !strace.isAlive() || read(output).contains("attached"));
-        assumeThat(strace.waitFor(0, TimeUnit.SECONDS))
-                .as(() -> "strace may not trace a process of its own user here: " + read(output))
-                .isFalse();
+        assumeTrue(
+                !strace.waitFor(0, TimeUnit.SECONDS),
+                () -> MissingTool.skip("strace may not trace a process of its own user here: " + read(output)));
         return new Strace(strace);
     }
 

@@ -432,7 +432,7 @@ class CollectionAtRestTest {
         assertThat(images).hasSizeGreaterThan(15);
         RandomGenerator random = Seeds.random(1);
         CrashMode[] modes = CrashMode.values();
-        for (int i = 0; i < images.size(); i += Seeds.stride()) {
+        for (int i = Seeds.offset(Seeds.stride()); i < images.size(); i += Seeds.stride()) {
             SimulatedDisk cut = images.get(i).afterPowerCut(random, modes[i % modes.length]);
             for (SimulatedDisk disk : List.of(images.get(i).copy(), cut)) {
                 try (Store store = open(new SimulatedFileSystem(disk), OPTIONS)) {
@@ -447,7 +447,7 @@ class CollectionAtRestTest {
     void nothingIsLostWhicheverCallFailsOrFindsTheDiskFull() {
         filled(OPTIONS).close();
         AtomicBoolean failed = new AtomicBoolean(true);
-        for (int call = 1; failed.getAndSet(false); call += Seeds.stride()) {
+        for (int call = 1 + Seeds.offset(Seeds.stride()); failed.getAndSet(false); call += Seeds.stride()) {
             SimulatedFileSystem attempt = new SimulatedFileSystem(files.disk().copy());
             boolean full = call % 2 == 0;
             try (Store store = open(attempt, OPTIONS)) {

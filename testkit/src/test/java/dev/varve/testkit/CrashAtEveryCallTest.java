@@ -48,7 +48,7 @@ class CrashAtEveryCallTest {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
         Scenario scenario = new Scenario(machine);
         List<Image> images = images(scenario, machine);
-        for (int i = 0; i < images.size(); i += Seeds.stride()) {
+        for (int i = Seeds.offset(Seeds.stride()); i < images.size(); i += Seeds.stride()) {
             Image image = images.get(i);
             attempt(
                     "killed before call " + image.call(),
@@ -63,11 +63,11 @@ class CrashAtEveryCallTest {
         CrashMode[] modes = CrashMode.values();
         List<Image> images = images(scenario, machine);
         assertThat(images).as("the scenario is long enough").hasSizeGreaterThan(150);
-        for (int i = 0; i < images.size(); i += Seeds.stride()) {
+        for (int i = Seeds.offset(Seeds.stride()); i < images.size(); i += Seeds.stride()) {
             Image image = images.get(i);
             for (int j = 0; j < Math.max(2, OUTCOMES * modes.length); j++) {
                 CrashMode mode = modes[(i + j) % modes.length];
-                long seed = 1_000L * i + j;
+                long seed = Seeds.first() - 1 + 1_000L * i + j;
                 attempt("power cut before call " + image.call() + ", " + mode + ", seed " + seed, () -> {
                     RandomGenerator random = Seeds.random(seed);
                     checkWithCrashOfTheRecovery(

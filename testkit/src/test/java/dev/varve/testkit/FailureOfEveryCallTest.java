@@ -56,7 +56,7 @@ class FailureOfEveryCallTest {
     void nothingAcknowledgedIsLostWhicheverCallFails(Failure failure) {
         int calls = calls();
         assertThat(calls).as("the scenario is long enough").isGreaterThan(150);
-        for (int call = 1 + failure.name().length() % STRIDE; call <= calls; call += STRIDE) {
+        for (int call = 1 + (failure.name().length() + Seeds.offset(STRIDE)) % STRIDE; call <= calls; call += STRIDE) {
             int nth = call;
             String what = failure + " at call " + nth;
             assertTimeoutPreemptively(

@@ -39,7 +39,7 @@ class FormatFuzzTest {
     private static final int BASE = 4_096;
     private static final int TRIES = Integer.getInteger("varve.tries", Seeds.count(200_000));
 
-    private final RandomGenerator random = Seeds.random(Long.getLong("varve.seed", 1));
+    private final RandomGenerator random = Seeds.random(Seeds.first());
     private final Mutator mutator = new Mutator(random);
 
     private byte[] noise(int most) {

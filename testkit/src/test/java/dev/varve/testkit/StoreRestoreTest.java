@@ -140,7 +140,8 @@ class StoreRestoreTest {
     @Test
     void everyRevisionEqualsTheModelAlsoInsideAnEntry() throws IOException {
         int step = Seeds.stride() == 1 ? 1 : 7;
-        for (long revision = backup.madeCheckpoint().revision(); revision <= MODEL.revision(); revision += step) {
+        long first = backup.madeCheckpoint().revision() + Seeds.offset(step);
+        for (long revision = first; revision <= MODEL.revision(); revision += step) {
             SimulatedEnvironment machine = SimulatedEnvironment.create(revision);
             machine.files().setLinksAllowed(revision % 3 != 0);
             restore(machine, "a", revision);
@@ -186,7 +187,7 @@ class StoreRestoreTest {
             check(machine.with(new SimulatedFileSystem(end)), MODEL.revision());
             assertThat(images).hasSizeGreaterThan(20);
             CrashMode[] modes = CrashMode.values();
-            for (int i = 0; i < images.size(); i += Seeds.stride()) {
+            for (int i = Seeds.offset(Seeds.stride()); i < images.size(); i += Seeds.stride()) {
                 SimulatedDisk cut = images.get(i).afterPowerCut(Seeds.random(i), modes[i % modes.length]);
                 for (SimulatedDisk disk : links ? List.of(images.get(i), cut) : List.of(cut)) {
                     continueAndCheck(SimulatedEnvironment.on(new SimulatedFileSystem(disk), i));
@@ -199,7 +200,8 @@ class StoreRestoreTest {
     void aFailedCallLeavesTheWholeStoreOrADirectoryThatTheRestoreContinues() throws IOException {
         SimulatedEnvironment counted = SimulatedEnvironment.create(3);
         restore(counted, "a", MODEL.revision());
-        for (long nth = 1; nth <= counted.files().calls(CallKind.CHANGES); nth += Seeds.stride() + 2) {
+        int step = Seeds.stride() + 2;
+        for (long nth = 1L + Seeds.offset(step); nth <= counted.files().calls(CallKind.CHANGES); nth += step) {
             SimulatedEnvironment machine = SimulatedEnvironment.create(3);
             machine.files().faults().failOnce(FaultPlan.kinds(CallKind.CHANGES), nth, FaultPlan::inputOutputError);
             try {

@@ -34,6 +34,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Fails each call that changes a repository's disk. Every backup that is then listed must be whole. */
 class DirectoryFaultTest {
 
+    private static final int STRIDE = Math.min(3, Seeds.stride());
+
     private static final Duration KEEP = Duration.ofHours(1);
 
     private final Scene scene;
@@ -81,7 +83,7 @@ class DirectoryFaultTest {
     /** Kills a task at each call. Cuts the power then, and also after the task was repeated. */
     private void crashAtEachCall(Task task, Consumer<List<Period>> finished) throws IOException {
         RandomGenerator random = Seeds.random(1);
-        for (int call = 1; ; call += Math.min(3, Seeds.stride())) {
+        for (int call = 1 + Seeds.offset(STRIDE); ; call += STRIDE) {
             assertThat(call).isLessThan(1_000);
             SimulatedFileSystem files =
                     new SimulatedFileSystem(scene.machine.files().disk().copy());
@@ -136,7 +138,7 @@ class DirectoryFaultTest {
 
     @Test
     void anErrorAtEachCallFailsTheBackupOrLeavesItWhole() throws IOException {
-        for (int call = 1; call < 60; call += Math.min(3, Seeds.stride())) {
+        for (int call = 1 + Seeds.offset(STRIDE); call < 60; call += STRIDE) {
             SimulatedFileSystem files = new SimulatedFileSystem();
             files.faults().failOnce(FaultPlan.kinds(CallKind.CHANGES), call, FaultPlan::inputOutputError);
             Throwable failure = catchThrowable(() -> create(on(files)));

@@ -75,7 +75,7 @@ public abstract class RepositoryContract {
     }
 
     private Scene scene() throws IOException {
-        SimulatedEnvironment machine = SimulatedEnvironment.create(Long.getLong("varve.seed", 1));
+        SimulatedEnvironment machine = SimulatedEnvironment.create(Seeds.first());
         Scene scene = new Scene(machine, newRepository(machine), cipher());
         opened = scene;
         return scene;

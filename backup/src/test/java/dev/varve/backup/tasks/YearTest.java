@@ -29,7 +29,7 @@ class YearTest {
     private static final Duration KEEP = Duration.ofDays(30);
     private static final int STEPS_A_DAY = 6;
 
-    private final RandomGenerator random = Seeds.random(Long.getLong("varve.seed", 1));
+    private final RandomGenerator random = Seeds.random(Seeds.first());
     private final AtomicInteger callsLeft = new AtomicInteger();
 
     @Test

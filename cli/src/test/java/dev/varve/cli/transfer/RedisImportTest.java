@@ -15,6 +15,7 @@ import dev.varve.client.WriteBatch;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
@@ -93,7 +94,7 @@ class RedisImportTest {
                     .redirectOutput(home.resolve("redis.log").toFile())
                     .start());
         } catch (IOException e) {
-            Assumptions.abort("redis-server is not installed: " + e.getMessage());
+            Assumptions.abort(MissingTool.skip("redis-server is not installed: " + e.getMessage()));
         }
         return RedisAddress.parse("redis://:s3cret@127.0.0.1:" + port, null);
     }

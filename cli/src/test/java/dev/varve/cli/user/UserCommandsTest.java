@@ -2,11 +2,13 @@ package dev.varve.cli.user;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -20,7 +22,6 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 class UserCommandsTest {
@@ -239,8 +240,8 @@ class UserCommandsTest {
 
     /** {@code script} runs the program on a terminal. */
     @Test
-    @EnabledIf("hasTerminals")
     void theTerminalDoesNotShowTheSecret() throws Exception {
+        assumeTrue(Files.isExecutable(Path.of("/usr/bin/script")), () -> MissingTool.skip("script is not installed"));
         required = ADMIN;
         String program = Path.of(System.getProperty("java.home"), "bin", "java") + " -cp '"
                 + System.getProperty("java.class.path") + "' dev.varve.cli.Main whoami --url=" + url();
@@ -254,10 +255,6 @@ class UserCommandsTest {
         assertThat(terminal.waitFor()).as(shown).isZero();
         assertThat(shown).contains("The server requires a secret: ");
         assertThat(directory.resolve("answer")).hasContent("ann: read \"\", monitor\n");
-    }
-
-    static boolean hasTerminals() {
-        return Files.isExecutable(Path.of("/usr/bin/script"));
     }
 
     @Test

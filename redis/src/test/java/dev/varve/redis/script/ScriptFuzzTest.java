@@ -16,7 +16,7 @@ class ScriptFuzzTest {
     @ParameterizedTest
     @EnumSource
     void anyInputEndsInAReplyOrAtALimit(ScriptFuzzing target) {
-        Random random = new Random(Long.getLong("varve.seed", 1));
+        Random random = new Random(Long.getLong("varve.seed", Long.getLong("varve.sample", 0) + 1));
         Scripts scripts = ScriptFuzzing.scripts();
         int succeeded = 0;
         for (int i = 0; i < TRIES; i++) {

@@ -6,6 +6,7 @@ import dev.varve.server.ClusterSettings;
 import dev.varve.server.RespOptions;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.testkit.Seeds;
 import dev.varve.testkit.network.FreePort;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 class LuaComparisonTest {
 
     private static final int SCRIPTS = Integer.getInteger("varve.redis.scripts", 2_000);
-    private static final long SEED = Long.getLong("varve.redis.seed", 1);
+    private static final long SEED = Long.getLong("varve.redis.seed", Seeds.first());
     private static final int PIPELINE = 50;
     private static final int DIFFERENCES_MAX = 20;
 

@@ -6,6 +6,8 @@ import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.server.resp.RedisSocket.Reply;
+import dev.varve.testkit.MissingTool;
+import dev.varve.testkit.Seeds;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -35,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RedisComparisonTest {
 
     private static final int COMMANDS = Integer.getInteger("varve.redis.commands", 20_000);
-    private static final long SEED = Long.getLong("varve.redis.seed", 1);
+    private static final long SEED = Long.getLong("varve.redis.seed", Seeds.first());
     private static final String PROGRAM = System.getProperty("varve.redis.program", "redis-server");
     private static final int FAMILY_COMMANDS = Integer.getInteger("varve.redis.family.commands", 2_000);
     private static final String FAMILIES = System.getProperty("varve.redis.families", "");
@@ -271,7 +273,7 @@ class RedisComparisonTest {
                     .redirectOutput(directory.resolve("redis.log").toFile())
                     .start();
         } catch (IOException e) {
-            Assumptions.abort(PROGRAM + " is not installed: " + e.getMessage());
+            Assumptions.abort(MissingTool.skip(PROGRAM + " is not installed: " + e.getMessage()));
             throw e;
         }
     }

@@ -8,6 +8,7 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
 import dev.varve.service.ServiceException;
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -170,7 +171,7 @@ class RepliesTest {
                     .redirectErrorStream(true)
                     .start();
         } catch (IOException e) {
-            Assumptions.abort("redis-benchmark is not installed: " + e.getMessage());
+            Assumptions.abort(MissingTool.skip("redis-benchmark is not installed: " + e.getMessage()));
             throw e;
         }
         String output = new String(benchmark.getInputStream().readAllBytes(), ISO_8859_1);

@@ -3,6 +3,7 @@ package dev.varve.systemtests.chaos;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.systemtests.ClusterProcesses;
+import dev.varve.testkit.Seeds;
 import dev.varve.testkit.history.HistoryFile;
 import dev.varve.testkit.history.LinearizabilityChecker;
 import dev.varve.testkit.history.Verdict;
@@ -39,7 +40,7 @@ class ChaosTest {
             assertThat(verdict).isInstanceOf(Verdict.Linearizable.class);
             return;
         }
-        long seed = Long.getLong("varve.seed", System.nanoTime() >>> 1);
+        long seed = Seeds.fresh();
         Integer minutes = Integer.getInteger("varve.chaos.minutes");
         Duration length = minutes != null ? Duration.ofMinutes(minutes) : Duration.ofSeconds(SECONDS);
         List<String> names = IntStream.rangeClosed(1, Integer.getInteger("varve.chaos.nodes", 3))

@@ -3,6 +3,7 @@ package dev.varve.systemtests.chaos;
 import dev.varve.systemtests.BitRot;
 import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.ServerProcess;
+import dev.varve.testkit.MissingTool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,12 +69,18 @@ final class MachineFaults {
         faults.put(FLIP, this::flip);
         if (Tools.onPath("strace")) {
             faults.put("slow-disk", this::slowDisk);
+        } else {
+            System.out.println(MissingTool.skip("no disk will be slow: strace is not installed"));
         }
         if (disk.mounted()) {
             faults.put("full-disk", this::fullDisk);
+        } else {
+            System.out.println(MissingTool.skip("no disk will be full: only root can mount a file system"));
         }
         if (!Tools.faketime().isEmpty()) {
             faults.put("clock", this::clock);
+        } else {
+            System.out.println(MissingTool.skip("no clock will jump: faketime is not installed"));
         }
         return faults;
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.Program;
 import dev.varve.systemtests.RedisConnection;
+import dev.varve.testkit.Seeds;
 import dev.varve.testkit.network.Conditions;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
@@ -47,7 +48,7 @@ class QueueChaosTest {
     private static final List<String> NODES = ClusterProcesses.NAMES;
     private static final Pattern JOB = Pattern.compile("job-\\d+");
 
-    private final Random random = new Random(Long.getLong("varve.seed", 1));
+    private final Random random = new Random(Seeds.first());
     private final Map<String, Integer> ports = new HashMap<>();
     private final AtomicInteger numbers = new AtomicInteger();
     private final Map<String, String> acknowledged = new ConcurrentHashMap<>();

@@ -9,7 +9,10 @@ import java.util.List;
 /** Programs of the system that faults need; what they print goes to one file. */
 final class Tools {
 
-    private static final Path FAKETIME = Path.of("/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1");
+    private static final Path FAKETIME = Path.of(
+            "/usr/lib",
+            System.getProperty("os.arch").replace("amd64", "x86_64") + "-linux-gnu",
+            "faketime/libfaketimeMT.so.1");
 
     private final Path output;
 

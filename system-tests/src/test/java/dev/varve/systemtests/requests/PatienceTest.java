@@ -11,6 +11,7 @@ import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
 import dev.varve.systemtests.Program;
 import dev.varve.systemtests.requests.Wire.Answer;
+import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -251,7 +252,7 @@ class PatienceTest {
     @Test
     void aClientThatStopsReadingIsResetAndHoldsNothing() throws IOException {
         List<Client> clients = new ArrayList<>();
-        int turn = 0;
+        int turn = Seeds.offset(Requests.PART_STEP);
         for (Client client : clients()) {
             // Filling a socket takes long with TLS.
             if (client.hasQuit() || (encrypted && !client.watches() && turn++ % Requests.PART_STEP != 0)) {

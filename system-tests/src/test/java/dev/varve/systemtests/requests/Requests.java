@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.server.http.RouteTable;
 import dev.varve.server.resp.RedisTable;
 import dev.varve.systemtests.requests.Row.Need;
+import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -222,7 +223,8 @@ final class Requests {
                 .filter(row -> !row.isFor("del"))
                 .toList();
         return all().stream()
-                .filter(row -> !ofTypes.contains(row) || (ofTypes.indexOf(row) + turn) % PART_STEP == 0)
+                .filter(row -> !ofTypes.contains(row)
+                        || (ofTypes.indexOf(row) + turn + Seeds.offset(PART_STEP)) % PART_STEP == 0)
                 .toList();
     }
 
@@ -231,8 +233,10 @@ final class Requests {
         List<Row> plain = redisRows(String.join("", FAMILIES)).stream()
                 .filter(row -> Stream.of("$value", "$text", "<").noneMatch(row::has) && !row.isFor("del"))
                 .toList();
+        // This offset is independent of that of the part. Otherwise some rows would be in no sample.
+        int offset = Seeds.offset(PART_STEP * SAMPLE_STEP) / PART_STEP;
         return part(0).stream()
-                .filter(row -> plain.indexOf(row) % SAMPLE_STEP <= 0)
+                .filter(row -> !plain.contains(row) || plain.indexOf(row) % SAMPLE_STEP == offset)
                 .toList();
     }
 
