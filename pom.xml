@@ -46,6 +46,9 @@
     <!-- Relative to each module. The launcher's build (-Dquick) has its own, so that classes which were compiled
          without the checks never pass for checked ones. -->
     <varve.build.directory>target</varve.build.directory>
+    <!-- A jar is never updated in place: the descriptor is added to a jar that has none. The suites of CI turn this
+         off, since they only need to find the jars. -->
+    <maven.jar.forceCreation>true</maven.jar.forceCreation>
     <!-- Some libraries still use Unsafe, which is not worth a warning in tests. -->
     <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
@@ -461,8 +464,6 @@
           <artifactId>maven-jar-plugin</artifactId>
           <version>3.5.1</version>
           <configuration>
-            <!-- Never updated in place: the descriptor is added to a jar that has none. -->
-            <forceCreation>true</forceCreation>
             <skipIfEmpty>true</skipIfEmpty>
             <archive>
               <manifest>
