@@ -146,6 +146,9 @@ class MemtableTest {
         for (int revision = 3_001; revision <= 8_000; revision++) {
             put("key7", revision, "v" + revision);
         }
+        for (int i = 0; i < 2_000; i++) { // Versions are linked anyway if they are nearly all of the new nodes.
+            put("once" + i, 8_000, "v");
+        }
         int hot = candidate("key7");
         int neighbour = 1_000;
         while (candidate("key" + neighbour) != hot) {
@@ -161,7 +164,7 @@ class MemtableTest {
         assertThat(get("key7", 3_000)).isEqualTo("v2007");
         assertThat(list.linked()).isZero();
         memtable.endBatch();
-        assertThat(list.linked()).isEqualTo(8_000);
+        assertThat(list.linked()).isEqualTo(10_000);
 
         for (int revision = 8_001; revision <= 8_100; revision++) {
             put("key7", revision, "v" + revision);
