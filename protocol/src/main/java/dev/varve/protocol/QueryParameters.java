@@ -180,9 +180,18 @@ public final class QueryParameters {
         return decoded;
     }
 
-    /** Returns whether the query has this parameter without a value. */
-    public boolean isEmpty(String name) {
-        return parameters.stream().anyMatch(each -> isNamed(each, name) && each.value().length == 0);
+    /** Like {@link #optional(String, String)}, but an empty value counts as missing. */
+    public byte @Nullable [] unlessEmpty(String name, String name64) {
+        int given = 0;
+        int empty = 0;
+        for (int i = 0; i < parameters.size(); i++) {
+            Parameter parameter = parameters.get(i);
+            if (isNamed(parameter, name) || isNamed(parameter, name64)) {
+                given++;
+                empty += parameter.value().length == 0 ? 1 : 0;
+            }
+        }
+        return given == 1 && empty == 1 ? null : optional(name, name64);
     }
 
     /**

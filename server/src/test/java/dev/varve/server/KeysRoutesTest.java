@@ -159,8 +159,28 @@ class KeysRoutesTest extends SharedServer {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"prefix=", "prefix", "prefix64="})
+    void readsTakeAnEmptyPrefixForAllKeys(String prefix) throws IOException {
+        for (String query : new String[] {"keys_only=true", "count_only=true", "delimiter=/", "start=app0"}) {
+            assertThat(list(prefix + "&" + query).text()).isEqualTo(list(query).text());
+        }
+        assertThat(client.exchange(head("GET /v1/admin/usage?" + prefix)).text())
+                .contains("app/");
+        assertThat(client.send(head("GET /v1/watch?" + prefix))
+                        .answerWithoutBody()
+                        .status())
+                .isEqualTo(200);
+    }
+
+    @Test
+    void anEmptyPrefixDoesNotHideASecondOneFromADelete() throws IOException {
+        assertProblem(delete("all=true&prefix=&prefix=app/"), 400, "repeated-parameter");
+    }
+
+    @ParameterizedTest
     @CsvSource({
-        "prefix=, empty-parameter",
+        "start=, empty-parameter",
+        "prefix=&prefix=a, repeated-parameter",
         "start=a&start=b, repeated-parameter",
         "start=a&start64=YQ, repeated-parameter",
         "prefix=a&start=b, malformed-parameter",

@@ -81,7 +81,7 @@ final class InsightEndpoints {
 
     private static Endpoint.Handler usage(Parameters parameters) {
         boolean all = allNodes(parameters);
-        byte[] prefix = Objects.requireNonNullElse(parameters.query().optional(PREFIX, PREFIX64), new byte[0]);
+        byte[] prefix = Objects.requireNonNullElse(parameters.query().unlessEmpty(PREFIX, PREFIX64), new byte[0]);
         byte[] separator = Objects.requireNonNullElse(parameters.query().optional(SEPARATOR, SEPARATOR64), new byte[0]);
         long asked = parameters.count(LIMIT);
         int limit = asked == Long.MAX_VALUE ? CHILDREN_DEFAULT : (int) Math.min(asked, CHILDREN_MAX);

@@ -102,7 +102,7 @@ final class KeysEndpoints {
         RangeQuery range = parameters.rangeToList();
         byte[] delimiter = parameters.query().optional(DELIMITER, DELIMITER64);
         if (delimiter != null) {
-            byte[] prefix = parameters.query().optional(PREFIX, PREFIX64);
+            byte[] prefix = parameters.query().unlessEmpty(PREFIX, PREFIX64);
             range = range.inFolders(new Folders(prefix == null ? new byte[0] : prefix, delimiter));
         }
         RangeQuery directed = parameters.flag(REVERSE) ? range.descending() : range;

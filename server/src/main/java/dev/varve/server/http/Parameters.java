@@ -119,7 +119,7 @@ final class Parameters {
 
     /**
      * The keys that begin with {@code prefix}, or those from {@code start}, inclusive, to {@code end}, exclusive. Each
-     * bound may be missing, and each may be in base64.
+     * bound may be missing, and each may be in base64. The prefix may also be empty.
      */
     RangeQuery range() {
         return range(query::optional);
@@ -137,8 +137,7 @@ final class Parameters {
      * script is not set, if the request has {@code all=true}.
      */
     RangeQuery rangeToDelete() {
-        RangeQuery parsed = range(
-                (name, name64) -> query.isEmpty(name) || query.isEmpty(name64) ? null : query.optional(name, name64));
+        RangeQuery parsed = range(query::unlessEmpty);
         requireBounds(parsed, flag(QueryParameters.ALL));
         return parsed;
     }
@@ -158,7 +157,7 @@ final class Parameters {
     }
 
     private RangeQuery range(BiFunction<String, String, byte @Nullable []> bounds) {
-        byte[] prefix = bounds.apply(QueryParameters.PREFIX, QueryParameters.PREFIX64);
+        byte[] prefix = query.unlessEmpty(QueryParameters.PREFIX, QueryParameters.PREFIX64);
         byte[] start = bounds.apply(QueryParameters.START, QueryParameters.START64);
         byte[] end = bounds.apply(QueryParameters.END, QueryParameters.END64);
         if (prefix != null && (start != null || end != null)) {
@@ -174,7 +173,7 @@ final class Parameters {
 
     /** The optional {@code prefix}; empty for all keys. */
     byte[] prefix() {
-        byte[] parsed = query.optional(QueryParameters.PREFIX, QueryParameters.PREFIX64);
+        byte[] parsed = query.unlessEmpty(QueryParameters.PREFIX, QueryParameters.PREFIX64);
         byte[] prefix = parsed == null ? new byte[0] : parsed;
         range = RangeQuery.prefix(prefix);
         return prefix;
