@@ -1,5 +1,6 @@
 # Three nodes on one machine, with a scheduled backup. There are no users and no TLS, so the ports are published on
-# 127.0.0.1 only. docs/operations/kubernetes.md explains how to build the image, and how to restore.
+# 127.0.0.1 only, and --allowed-hosts keeps web pages out. docs/operations/kubernetes.md explains how to build the
+# image, and how to restore.
 #
 # A new volume gets the owner of its mount point in the image, where only /data belongs to user 10001. So each volume is
 # mounted at /data in the service that writes it.
@@ -25,7 +26,7 @@ x-node: &node
   command: >-
     server --data=/data --http=0.0.0.0:8080 --resp=0.0.0.0:6379 --raft=0.0.0.0:7080
     --peers=a=a:7080,b=b:7080,c=c:7080 --bootstrap --memory=${MEMORY:-512MiB}
-    --cluster-secret-file=/secrets/cluster-secret --insecure
+    --cluster-secret-file=/secrets/cluster-secret --insecure --allowed-hosts=a,b,c
   depends_on:
     secret: {condition: service_completed_successfully}
   restart: unless-stopped

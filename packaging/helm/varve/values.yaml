@@ -43,6 +43,10 @@ service:
   type: ClusterIP
   annotations: {}
 
+# If this has names, such as that of an ingress, the nodes refuse HTTP requests for other host names. Addresses,
+# localhost and the names of the services and pods are allowed as well.
+allowedHosts: []
+
 # Further options of `varve server`, such as --compression=zstd.
 extraArgs: []
 # Further environment variables of the nodes, in the form of a container's `env`.

@@ -14,7 +14,7 @@ OTHERS = {
     "memory": "768MiB", "service": {"type": "LoadBalancer", "annotations": {"a": "b"}}, "podAnnotations": {"c": "d"},
     "extraArgs": ["--compression=zstd"], "env": [{"name": "VARVE_LOG_LEVEL", "value": "debug"}],
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}], "serviceAccountName": "nodes",
-    "affinity": {"podAntiAffinity": {}},
+    "affinity": {"podAntiAffinity": {}}, "allowedHosts": ["kv.example"],
     "backup": {"repository": "/backup/varve", "claimName": "own", "keep": "", "serviceAccountName": "backup",
                "extraArgs": ["--interval=1s"]},
 }
@@ -55,6 +55,9 @@ def test(bench: Bench) -> None:
     assert pod(rendered["other values"])["containers"][0]["resources"]["limits"] == {"memory": "1536Mi"}
     # A server on loopback starts without --insecure, so only this shows that the option is there.
     assert "--insecure" in node["args"] and "--insecure" not in pod(rendered["TLS"])["containers"][0]["args"]
+    assert not any(argument.startswith("--allowed-hosts") for argument in node["args"])
+    assert any(argument.startswith("--allowed-hosts=kv.example,varve,") and ",$(POD).varve-nodes," in argument
+               for argument in pod(rendered["other values"])["containers"][0]["args"])
     assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
     check_bucket(bench, rendered["restore from a bucket"])
     check_compose(bench.compose_services())
@@ -90,3 +93,4 @@ def check_compose(services: dict[str, Json]) -> None:
         # Only /data belongs to the user of the image.
         assert all(volume["target"] == "/data" or "read_only" in volume for volume in service["volumes"]), name
     assert all("--insecure" in services[node]["command"] for node in "abc")
+    assert all("--allowed-hosts=a,b,c" in services[node]["command"] for node in "abc")

@@ -98,6 +98,18 @@ spec:
             - --resp=0.0.0.0:6379
             - --advertise-resp=$(POD).{{ include "varve.nodesHost" . }}:6379
             {{- end }}
+            {{- with .Values.allowedHosts }}
+            {{- $hosts := . }}
+            {{- $name := include "varve.name" $ }}
+            {{- $namespace := $.Release.Namespace }}
+            {{- range $service := list $name (printf "%s-nodes" $name) (printf "$(POD).%s-nodes" $name) }}
+            {{- $hosts = append $hosts $service }}
+            {{- range list "" ".svc" ".svc.cluster.local" }}
+            {{- $hosts = append $hosts (printf "%s.%s%s" $service $namespace .) }}
+            {{- end }}
+            {{- end }}
+            - --allowed-hosts={{ join "," $hosts }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}

@@ -7,6 +7,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param httpPort the port to listen on, or 0 for any free port. Default: 8080
  * @param advertisedHttp the {@code host:port} for clients in {@code Varve-Leader}. Null for the address that the server
  *     listens on. If it listens on all addresses, null stands for the host that the other nodes use for this one
+ * @param allowedHosts the names that the {@code Host} of a request may have, besides addresses and the server's own
+ *     names. If it is empty, only a server on a loopback address checks that header
  * @param resp the address of the port for Redis clients; null for none
  * @param respOptions the options for Redis clients
  * @param insight the options for slow requests and the console
@@ -52,6 +55,7 @@ public record ServerOptions(
         String httpHost,
         int httpPort,
         @Nullable String advertisedHttp,
+        List<String> allowedHosts,
         ClusterSettings.@Nullable Address resp,
         RespOptions respOptions,
         InsightOptions insight,
@@ -136,6 +140,14 @@ public record ServerOptions(
             throw new IllegalArgumentException("a node of a cluster needs a name (--node-id)");
         }
         checkAdvertised("--advertise-http", advertisedHttp);
+        allowedHosts = List.copyOf(allowedHosts);
+        for (String host : allowedHosts) {
+            if (!host.matches("[A-Za-z0-9._-]{1,255}")) {
+                throw new IllegalArgumentException(
+                        "--allowed-hosts has \"" + host
+                                + "\", which is no host name. Give names without scheme, port or wildcard, separated by commas");
+            }
+        }
     }
 
     static void checkAdvertised(String option, @Nullable String address) {
@@ -181,6 +193,7 @@ public record ServerOptions(
         private String httpHost = "127.0.0.1";
         private int httpPort = 8080;
         private @Nullable String advertisedHttp;
+        private List<String> allowedHosts = List.of();
         private ClusterSettings.@Nullable Address resp;
         private RespOptions respOptions = RespOptions.DEFAULT;
         private InsightOptions insight = InsightOptions.DEFAULT;
@@ -214,6 +227,12 @@ public record ServerOptions(
         @CanIgnoreReturnValue
         public Builder advertisedHttp(@Nullable String hostAndPort) {
             advertisedHttp = hostAndPort;
+            return this;
+        }
+
+        @CanIgnoreReturnValue
+        public Builder allowedHosts(List<String> names) {
+            allowedHosts = names;
             return this;
         }
 
@@ -341,6 +360,7 @@ public record ServerOptions(
                     httpHost,
                     httpPort,
                     advertisedHttp,
+                    allowedHosts,
                     resp,
                     respOptions,
                     insight,

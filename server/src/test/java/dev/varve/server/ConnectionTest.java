@@ -16,22 +16,22 @@ class ConnectionTest extends SharedServer {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nContent-Length: 5\r\n\r\nhello",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding : chunked\r\n\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: xchunked\r\n\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nX: a\nContent-Length: 5\r\n\r\nhello",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nX: a\rContent-Length: 5\r\n\r\nhello",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\nContent-Length: 5\r\n\r\nhello",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding : chunked\r\n\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: xchunked\r\n\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nX: a\nContent-Length: 5\r\n\r\nhello",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nX: a\rContent-Length: 5\r\n\r\nhello",
                 "PUT /put?key=smuggled HTTP/1.1\nHost: h\nContent-Length: 5\n\nhello",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n5\nhello\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhelloX\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n0x5\r\nhello\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n-5\r\nhello\r\n0\r\n\r\n",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n100000005\r\nhello\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n5\nhello\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhelloX\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n0x5\r\nhello\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n-5\r\nhello\r\n0\r\n\r\n",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n100000005\r\nhello\r\n0\r\n\r\n",
                 "PUT /put?key=smuggled HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello",
-                "PUT /put?key=smuggled HTTP/1.1\r\nHost: h\r\nHost: g\r\nContent-Length: 5\r\n\r\nhello",
+                "PUT /put?key=smuggled HTTP/1.1\r\nHost: localhost\r\nHost: g\r\nContent-Length: 5\r\n\r\nhello",
                 "PUT /put?key=smuggled HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n",
                 "PUT /put?key=smuggled HTTP/1.0\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello"
             })
@@ -49,7 +49,7 @@ class ConnectionTest extends SharedServer {
 
     @Test
     void aFoldedHeaderLineIsOneLine() throws IOException {
-        client.send("PUT /put?key=folded HTTP/1.1\r\nHost: h\r\nX: a\r\n Content-Length: 5\r\n\r\n"
+        client.send("PUT /put?key=folded HTTP/1.1\r\nHost: localhost\r\nX: a\r\n Content-Length: 5\r\n\r\n"
                 + head("GET /read?key=folded"));
         assertThat(client.answer().status()).isEqualTo(200);
         assertThat(client.answer().body()).isEmpty();

@@ -26,7 +26,7 @@ class ContractTest extends SharedServer {
     // ---- Idempotency-Key ----
 
     private Answer named(String method, String target, String key, String body) throws IOException {
-        return client.exchange(method + " " + target + " HTTP/1.1\r\nHost: x\r\nIdempotency-Key: " + key
+        return client.exchange(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: " + key
                 + "\r\nContent-Length: " + body.length() + "\r\n\r\n" + body);
     }
 
@@ -69,7 +69,7 @@ class ContractTest extends SharedServer {
     // ---- If-None-Match ----
 
     private Answer ifAbsent(String target, String condition, String body) throws IOException {
-        return client.exchange("PUT " + target + " HTTP/1.1\r\nHost: x\r\nIf-None-Match: " + condition
+        return client.exchange("PUT " + target + " HTTP/1.1\r\nHost: localhost\r\nIf-None-Match: " + condition
                 + "\r\nContent-Length: " + body.length() + "\r\n\r\n" + body);
     }
 
@@ -130,8 +130,8 @@ class ContractTest extends SharedServer {
     @ParameterizedTest
     @CsvSource({"majority, majority", "leader, majority", "accepted, accepted"})
     void aWriteSaysHowDurableItIsIfItAskedForThat(String asked, String got) throws IOException {
-        Answer answer = client.exchange(
-                "PUT /put?key=durable&durability=" + asked + " HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx");
+        Answer answer = client.exchange("PUT /put?key=durable&durability=" + asked
+                + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx");
         assertThat(answer.status()).isEqualTo(200);
         assertThat(answer.header("varve-durability")).isEqualTo(got);
         assertThat(client.exchange(head("DELETE /delete?key=durable&durability=" + asked))
@@ -259,9 +259,9 @@ class ContractTest extends SharedServer {
         "Sec-Fetch-Site: same-origin, 200",
         "Sec-Fetch-Site: none, 200",
         "Origin: http://evil.example, 403",
-        "Origin: http://test:81, 403",
+        "Origin: http://localhost:81, 403",
         "Origin: null, 403",
-        "Origin: https://TEST, 200"
+        "Origin: https://LOCALHOST, 200"
     })
     void aPageOfAnotherSiteCannotHaveABrowserWrite(String header, int status) throws IOException {
         String batch = "{\"site" + status + "\":\"b\"}";
@@ -302,9 +302,9 @@ class ContractTest extends SharedServer {
     @Test
     void anUnknownPathIs404WithAnotherCode() throws IOException {
         assertProblem(get("/Read?key=a"), 404, "no-such-route");
-        assertProblem(client.exchange("CONNECT host:443 HTTP/1.1\r\nHost: h\r\n\r\n"), 404, "no-such-route");
-        assertProblem(client.exchange("GET * HTTP/1.1\r\nHost: h\r\n\r\n"), 404, "no-such-route");
-        assertProblem(client.exchange("OPTIONS /nowhere HTTP/1.1\r\nHost: h\r\n\r\n"), 404, "no-such-route");
+        assertProblem(client.exchange("CONNECT host:443 HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404, "no-such-route");
+        assertProblem(client.exchange("GET * HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404, "no-such-route");
+        assertProblem(client.exchange("OPTIONS /nowhere HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404, "no-such-route");
     }
 
     @Test

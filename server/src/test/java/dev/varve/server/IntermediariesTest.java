@@ -77,7 +77,7 @@ class IntermediariesTest extends SharedServer {
         int port = server.httpAddress().getPort();
         Answer answer = client.exchange(line + " HTTP/1.1\r\nHost: evil.example:" + port + "\r\n\r\n");
         assertThat(answer.status()).isEqualTo(403);
-        assertThat(answer.text()).contains("\"code\":\"unknown-host\"", "--advertise-http NAME:PORT");
+        assertThat(answer.text()).contains("\"code\":\"unknown-host\"", "--allowed-hosts");
         assertThat(client.exchange("GET /livez HTTP/1.1\r\nHost: LOCALHOST:" + port + "\r\n\r\n")
                         .status())
                 .isEqualTo(200);

@@ -58,7 +58,8 @@ class LifecycleTest {
 
     @Test
     void aRequestIsRememberedAcrossARestart() throws IOException {
-        String request = "PUT /put?key=once HTTP/1.1\r\nHost: x\r\nIdempotency-Key: k\r\nContent-Length: 1\r\n\r\n1";
+        String request =
+                "PUT /put?key=once HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 1\r\n\r\n1";
         String revision;
         try (VarveServer server = VarveServer.start(options().build());
                 RawClient client = new RawClient(server.httpAddress())) {

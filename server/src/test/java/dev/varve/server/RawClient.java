@@ -73,7 +73,7 @@ final class RawClient implements AutoCloseable {
 
     /** A request line with a Host, and more headers if any are given, each with CR LF. */
     static String head(String line, String... headers) {
-        return line + " HTTP/1.1\r\nHost: test\r\n" + String.join("", headers) + "\r\n";
+        return line + " HTTP/1.1\r\nHost: localhost\r\n" + String.join("", headers) + "\r\n";
     }
 
     static String put(String key, String value) {

@@ -60,7 +60,7 @@ public final class ServeCommand implements Callable<Integer> {
     private static final String UNREACHABLE_IN_CONTAINER =
             "A published port of a container does not reach this address."
                     + " To reach the server from outside, start it with: docker run -p 127.0.0.1:8080:8080 varve server"
-                    + " --data /data --http 0.0.0.0:8080 --insecure";
+                    + " --data /data --http 0.0.0.0:8080 --insecure --allowed-hosts localhost";
 
     private final Console console;
 
@@ -107,6 +107,14 @@ public final class ServeCommand implements Callable<Integer> {
             description = "Address at which clients reach this server. Default: that of --http; if that is a wildcard"
                     + " address, the host of this node in --peers with the same port.")
     private @Nullable HostPort advertiseHttp;
+
+    @Option(
+            names = "--allowed-hosts",
+            paramLabel = "NAME,...",
+            description = "Refuse HTTP requests for other host names, so that web pages cannot reach the server by DNS"
+                    + " rebinding. IP addresses, localhost and the advertised host are always allowed. Default: no"
+                    + " further name if --http is a loopback address, else every name.")
+    private @Nullable String allowedHosts;
 
     @Option(
             names = "--node-id",
@@ -396,6 +404,7 @@ public final class ServeCommand implements Callable<Integer> {
             ServerOptions.Builder builder = ServerOptions.builder(data)
                     .http(http.host(), http.port())
                     .advertisedHttp(advertiseHttp == null ? null : advertiseHttp.toString())
+                    .allowedHosts(allowedHosts == null ? List.of() : List.of(allowedHosts.split(" *, *", -1)))
                     .resp(resp == null ? null : new ClusterSettings.Address(resp.host(), resp.port()))
                     .respOptions(redis.options())
                     .insight(insight.options())

@@ -158,7 +158,10 @@ class DoctorCommandTest {
         assertThat(problemsOfConfig("memroy: 1GiB")).containsExactly("cannot-start");
         assertThat(shell.out()).contains("Did you mean 'memory'?");
         assertThat(problemsOfConfig("http: 0.0.0.0:8080")).containsExactly("cannot-start");
-        assertThat(problemsOfConfig("http: 0.0.0.0:8080\ninsecure: true")).containsExactly("open-server");
+        assertThat(problemsOfConfig("http: 0.0.0.0:8080\ninsecure: true"))
+                .containsExactlyInAnyOrder("open-server", "any-host");
+        assertThat(problemsOfConfig("http: 0.0.0.0:8080\ninsecure: true\nallowed-hosts: a, b"))
+                .containsExactly("open-server");
         assertThat(problemsOfConfig("raft: 0.0.0.0:7080\ninsecure: true")).containsExactly("open-cluster");
         assertThat(data()).doesNotExist();
         Files.createFile(data());

@@ -152,7 +152,8 @@ class AuditTest {
                                 from.replace('.', '-').concat("-".repeat(36)).substring(0, 36),
                                 i);
                 socket.getOutputStream()
-                        .write(("HEAD /read?key=key HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer " + wrong + "\r\n\r\n")
+                        .write(("HEAD /read?key=key HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + wrong
+                                        + "\r\n\r\n")
                                 .getBytes(UTF_8));
                 String status = answers.readLine();
                 for (String line = status; line != null && !line.isEmpty(); ) {

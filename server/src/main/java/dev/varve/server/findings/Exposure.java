@@ -20,10 +20,14 @@ public final class Exposure {
 
     private final List<String> raftPorts = new ArrayList<>();
 
+    /** Whether the HTTP port answers requests for every host name. */
+    private final boolean takesAnyHost;
+
     /** Resolves the addresses of the options. */
     public Exposure(ServerOptions options) {
         this.options = options;
         add(clientPorts, "--http", options.httpHost(), options.httpPort());
+        takesAnyHost = !clientPorts.isEmpty() && options.allowedHosts().isEmpty();
         ClusterSettings.Address resp = options.resp();
         if (resp != null) {
             add(clientPorts, "--resp", resp.host(), resp.port());
@@ -65,6 +69,16 @@ public final class Exposure {
                     node,
                     "Other machines can send secrets and data to " + node + " without TLS, at " + ports + ".",
                     "Unless the network is trusted, set --tls-cert and --tls-key, and remove --insecure."));
+        }
+        if (options.insecure() && takesAnyHost && anonymousHasRights) {
+            found.add(new Finding(
+                    "any-host",
+                    WARNING,
+                    node,
+                    "A web page can use the data of " + node + " by DNS rebinding: " + clientPorts.getFirst()
+                            + " takes every host name, and needs no secret.",
+                    "Set --allowed-hosts to the names by which clients reach the server. Or add users with 'varve user"
+                            + " add', and remove the rights of the user anonymous."));
         }
         ClusterSettings cluster = options.cluster();
         if (cluster != null && !raftPorts.isEmpty() && cluster.credentials().equals(ClusterSettings.Credentials.NONE)) {

@@ -290,7 +290,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     private void checkHost(@Nullable String host) {
         if (host != null && !host.equals(acceptedHost)) {
-            server.hostCheck().check(host, connection.encrypted());
+            server.hostCheck().check(host);
             acceptedHost = host.length() <= HOST_CHARACTERS_MAX ? host : null;
         }
     }

@@ -1,11 +1,18 @@
 package dev.varve.server.resp;
 
 import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /** Splits a command that a person has typed, such as {@code SET city "New York"}, as Redis does. */
 final class InlineCommand {
+
+    /** A web page can make a browser send such a line with any method, such as {@code DEL /key HTTP/1.1}. */
+    private static final Pattern HTTP_REQUEST = Pattern.compile("[^ ]+ /[^ ]* HTTP/1\\.[01]");
+
+    private static final int HTTP_BYTES = "HTTP/1.1".length();
 
     private final byte[] line;
     private int at;
@@ -17,9 +24,16 @@ final class InlineCommand {
     /**
      * Returns the words of a line. Quotes keep words together. Within double quotes, a backslash begins an escape.
      *
-     * @throws ProtocolException if a quote has no end
+     * @throws ProtocolException if a quote has no end, or the line begins an HTTP request
      */
     static List<byte[]> split(byte[] line) throws ProtocolException {
+        if (line.length > HTTP_BYTES
+                && line[line.length - HTTP_BYTES] == 'H'
+                && HTTP_REQUEST
+                        .matcher(new String(line, StandardCharsets.ISO_8859_1))
+                        .matches()) {
+            throw new ProtocolException("this port is for Redis clients. Send HTTP requests to the port of --http");
+        }
         return new InlineCommand(line).words();
     }
 

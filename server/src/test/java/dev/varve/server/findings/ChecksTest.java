@@ -323,7 +323,10 @@ class ChecksTest {
     @Test
     void onlyPortsOnANetworkAreOpen() {
         assertThat(exposure(options -> {}, true)).isEmpty();
-        assertThat(exposure(options -> options.http("::", 8080), true)).containsExactly("warning open-server a");
+        assertThat(exposure(options -> options.http("::", 8080), true))
+                .containsExactly("warning open-server a", "warning any-host a");
+        assertThat(exposure(options -> options.http("::", 8080).allowedHosts(List.of("a")), true))
+                .containsExactly("warning open-server a");
         assertThat(exposure(options -> options.resp(new ClusterSettings.Address("0.0.0.0", 6379)), true))
                 .containsExactly("warning open-server a");
         assertThat(exposure(options -> options.http("0.0.0.0", 8080), false)).containsExactly("note no-tls a");

@@ -8,6 +8,7 @@ import dev.varve.protocol.ProblemException;
 import dev.varve.server.ServerOptions;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.NullAndEmptySource;
@@ -15,14 +16,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class HostCheckTest {
 
-    private static final ServerOptions OPTIONS = ServerOptions.builder(Path.of("data"))
-            .http("Varve.Local", 8080)
-            .advertisedHttp("kv.example:80")
-            .insecure(true)
-            .build();
+    private static HostCheck on(String address, String... allowed) {
+        ServerOptions options = ServerOptions.builder(Path.of("data"))
+                .http("Varve.Local", 8080)
+                .advertisedHttp("kv.example:80")
+                .allowedHosts(List.of(allowed))
+                .insecure(true)
+                .build();
+        return HostCheck.of(new InetSocketAddress(address, 8080), options);
+    }
 
-    private static HostCheck on(String address, int port) {
-        return HostCheck.of(new InetSocketAddress(address, port), OPTIONS);
+    private static List<HostCheck> checks() {
+        return List.of(on("127.0.0.1"), on("::1"), on("127.0.0.1", "a"), on("0.0.0.0", "a"), on("10.0.0.1", "a"));
     }
 
     @ParameterizedTest
@@ -30,60 +35,61 @@ class HostCheckTest {
     @ValueSource(
             strings = {
                 "127.0.0.1:8080",
-                "10.0.0.1:8080",
+                "10.0.0.1:8081",
                 "[::1]:8080",
+                "[::1]",
                 "localhost:8080",
-                "LocalHost:8080",
+                "LocalHost:8081",
                 "node1.localhost:8080",
                 "varve.local:8080",
                 "KV.example:8080",
-                "kv.example",
-                "evil.example",
-                "evil.example:",
-                "evil.example:8081",
-                "evil.example:x"
+                "kv.example"
             })
-    void aHostOfThisServerOrOfAProxyIsAccepted(String host) {
-        assertThat(host).satisfies(each -> on("127.0.0.1", 8080).check(each, false));
-        assertThat(host).satisfies(each -> on("::1", 8080).check(each, false));
+    void anAddressOrANameOfThisServerIsAccepted(String host) {
+        assertThat(checks()).allSatisfy(check -> check.check(host));
     }
 
     @ParameterizedTest
     @ValueSource(
             strings = {
                 "evil.example:8080",
-                "evil.example:08080",
+                "evil.example:8081",
+                "evil.example",
+                "evil.example:",
+                "evil.example:x",
+                "a.evil.example:8080",
                 "127.0.0.1.evil.example:8080",
                 "localhost.evil.example:8080",
                 "evillocalhost:8080",
                 "[evil.example]:8080",
                 "::1:8080"
             })
-    void anotherNameWithThePortOfThisServerIsRefused(String host) {
-        assertThatThrownBy(() -> on("127.0.0.1", 8080).check(host, false))
-                .isInstanceOfSatisfying(ProblemException.class, refused -> {
-                    assertThat(refused.problem().code()).isEqualTo(ErrorCode.UNKNOWN_HOST);
-                    assertThat(refused.problem().detail()).contains(host);
-                    assertThat(refused.problem().remedy()).contains("--advertise-http NAME:PORT");
-                });
+    void anotherNameIsRefusedWhateverItsPort(String host) {
+        for (HostCheck check : checks()) {
+            assertThatThrownBy(() -> check.check(host)).isInstanceOfSatisfying(ProblemException.class, refused -> {
+                assertThat(refused.problem().code()).isEqualTo(ErrorCode.UNKNOWN_HOST);
+                assertThat(refused.problem().detail()).contains(host);
+                assertThat(refused.problem().remedy()).contains("--allowed-hosts");
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"a", "A:8081", "proxy.example:443"})
+    void anAllowedNameIsAccepted(String host) {
+        assertThat(List.of("127.0.0.1", "0.0.0.0"))
+                .allSatisfy(address -> on(address, "a", "Proxy.Example").check(host));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "a:8080", "http://a", "*.example"})
+    void onlyNamesCanBeAllowed(String name) {
+        assertThatThrownBy(() -> on("0.0.0.0", name)).hasMessageContaining("--allowed-hosts");
     }
 
     @Test
-    void aHostWithoutAPortHasPort80AndWithTls443() {
-        assertThatThrownBy(() -> on("127.0.0.1", 80).check("evil.example", false))
-                .isInstanceOf(ProblemException.class);
-        assertThatThrownBy(() -> on("127.0.0.1", 443).check("evil.example", true))
-                .isInstanceOfSatisfying(
-                        ProblemException.class,
-                        refused -> assertThat(refused.problem().remedy()).contains("https://127.0.0.1:443"));
-        on("127.0.0.1", 80).check("evil.example", true);
-        on("127.0.0.1", 443).check("evil.example", false);
-    }
-
-    @Test
-    void aServerOnAnotherAddressDoesNotCheck() {
-        assertThat("evil.example:8080").satisfies(each -> on("0.0.0.0", 8080).check(each, false));
-        assertThat("evil.example:8080").satisfies(each -> on("10.0.0.1", 8080).check(each, false));
-        assertThat("evil.example:x").satisfies(each -> on("10.0.0.1", 8080).check(each, false));
+    void aServerOnAnotherAddressDoesNotCheckWithoutAllowedNames() {
+        assertThat(List.of("0.0.0.0", "10.0.0.1"))
+                .allSatisfy(address -> on(address).check("evil.example:8080"));
     }
 }

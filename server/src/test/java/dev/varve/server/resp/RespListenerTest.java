@@ -30,6 +30,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RespListenerTest {
 
@@ -248,13 +250,15 @@ class RespListenerTest {
         assertThat(client.call("GET", "k")).isEqualTo("$1 2");
     }
 
-    /** A web page can make a browser send it, with commands in its body. */
-    @Test
-    void anHttpRequestClosesTheConnection() throws Exception {
-        client.write("POST / HTTP/1.1\r\nHost: localhost\r\n\r\nSET stolen 1\r\n".getBytes(ISO_8859_1));
+    /** A web page can make a browser send it, with a command as its method or in its body. */
+    @ParameterizedTest
+    @ValueSource(strings = {"POST", "SET"})
+    void anHttpRequestClosesTheConnection(String method) throws Exception {
+        client.write((method + " /stolen HTTP/1.1\r\nHost: localhost\r\n\r\nSET stolen 1\r\n").getBytes(ISO_8859_1));
+        assertThat(client.reply()).startsWith("-ERR Protocol error: this port is for Redis clients");
         assertThatThrownBy(client::reply).isInstanceOf(IOException.class);
         try (RedisSocket other = connect()) {
-            assertThat(other.call("EXISTS", "stolen")).isEqualTo(":0");
+            assertThat(other.call("EXISTS", "stolen", "/stolen")).isEqualTo(":0");
         }
     }
 
