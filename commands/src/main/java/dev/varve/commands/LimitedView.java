@@ -4,6 +4,8 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.StoreException;
 import java.util.Arrays;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The limits of a {@link WriteView}. It counts what the operations of one {@link Run} write, keep, copy and scan, and
@@ -28,6 +30,7 @@ abstract class LimitedView implements KeyView {
 
     private long copiedBytes;
     private int scannedKeys;
+    private @Nullable Object shared;
 
     LimitedView(PriorState prior, StateReader state) {
         this.prior = prior;
@@ -85,6 +88,12 @@ abstract class LimitedView implements KeyView {
     @Override
     public final long diskNanos() {
         return prior.diskNanos();
+    }
+
+    @Override
+    public final <T> T shared(Class<T> type, Supplier<T> initial) {
+        shared = shared == null ? initial.get() : shared;
+        return type.cast(shared);
     }
 
     @Override

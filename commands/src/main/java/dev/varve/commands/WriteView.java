@@ -10,6 +10,7 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
@@ -414,6 +415,11 @@ final class WriteView extends LimitedView {
     @Override
     public RandomGenerator random() {
         return state.random();
+    }
+
+    @Override
+    public Tenant tenant() {
+        return sender.tenant();
     }
 
     @Override

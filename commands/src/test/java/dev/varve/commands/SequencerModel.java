@@ -10,6 +10,7 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -25,6 +26,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -419,6 +421,16 @@ final class SequencerModel {
         @Override
         public long heldBytes() {
             return 0;
+        }
+
+        @Override
+        public Tenant tenant() {
+            return Tenant.SYSTEM;
+        }
+
+        @Override
+        public <T> T shared(Class<T> type, Supplier<T> initial) {
+            return initial.get();
         }
 
         @Override

@@ -16,6 +16,7 @@ import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.server.net.Services;
 import dev.varve.server.resp.RespListener;
+import dev.varve.server.resp.ScriptKill;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
@@ -153,6 +154,7 @@ final class ClientPorts {
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
         admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
+        ScriptKill.answer(admin.questions(), scripts);
         Findings findings =
                 new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
         loops.repeat(findings::sample, Findings.SAMPLE_MILLIS);

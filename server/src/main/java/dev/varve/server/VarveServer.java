@@ -17,6 +17,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -149,7 +150,12 @@ public final class VarveServer implements AutoCloseable {
                 resp.scriptMemoryBytes(),
                 options.readThreads(),
                 Runtime.getRuntime().maxMemory());
-        return new Scripts(new RedisNode(), limits, environment.ticker()::nanos, line -> logger.info("{}", line));
+        return new Scripts(
+                new RedisNode(),
+                limits,
+                environment.ticker()::nanos,
+                () -> ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime(),
+                line -> logger.info("{}", line));
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */

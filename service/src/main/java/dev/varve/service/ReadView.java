@@ -12,6 +12,7 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.MomentKeys;
@@ -23,6 +24,7 @@ import dev.varve.storage.StoredKeys;
 import java.util.Arrays;
 import java.util.SplittableRandom;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * The view of operations that only read: over one revision, or over the newest state. Only the newest state can change
  * between two reads, and it must not between a head and its rows. Not thread-safe.
  */
-final class ReadView implements KeyView, ReadCosts {
+final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** The budget of a read on the thread of its request: about a millisecond, in reads from memory. */
     private static final int QUICK_STEPS = 2000;
@@ -87,6 +89,7 @@ final class ReadView implements KeyView, ReadCosts {
     private long diskNanos;
     private long diskSinceNanos;
     private @Nullable RandomGenerator random;
+    private @Nullable Object shared;
 
     /** The key that was read last if it is a collection, since its type and its rows are asked for separately. */
     private byte @Nullable [] headKey;
@@ -191,8 +194,7 @@ final class ReadView implements KeyView, ReadCosts {
             return null;
         }
         RowSource stored = new StoredRows(keys, this);
-        return KeyRows.open(
-                key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, KeyRows.Owner.READER);
+        return KeyRows.open(key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, this);
     }
 
     /** Stops the operations before they see a row that is newer than its head. */
@@ -302,6 +304,17 @@ final class ReadView implements KeyView, ReadCosts {
     }
 
     @Override
+    public Tenant tenant() {
+        return caller.tenant();
+    }
+
+    @Override
+    public <T> T shared(Class<T> type, Supplier<T> initial) {
+        shared = shared == null ? initial.get() : shared;
+        return type.cast(shared);
+    }
+
+    @Override
     public Times times() {
         return reading.served.times();
     }
@@ -351,7 +364,17 @@ final class ReadView implements KeyView, ReadCosts {
         throw onlyReads();
     }
 
-    private static IllegalStateException onlyReads() {
+    @Override
+    public void beforeChange() {
+        throw onlyReads();
+    }
+
+    @Override
+    public void afterChange() {}
+
+    /** A user who may write nothing has all scripts run as reads, and learns here that one needs more. */
+    private IllegalStateException onlyReads() {
+        reading.caller.require(Permission.WRITE);
         return new IllegalStateException("an operation changes a key, and has announced that it only reads");
     }
 }

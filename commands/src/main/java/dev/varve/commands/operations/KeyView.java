@@ -1,5 +1,6 @@
 package dev.varve.commands.operations;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -112,6 +113,12 @@ public interface KeyView {
 
     /** Returns for how long this run has waited for the disk so far. */
     long diskNanos();
+
+    /** Returns whose share of memory and threads the operations use. */
+    Tenant tenant();
+
+    /** Returns an object that all operations on this view share. The first call creates it. A view has only one. */
+    <T> T shared(Class<T> type, Supplier<T> initial);
 
     /** Returns a source of random numbers. A repeated run gets other numbers. */
     RandomGenerator random();

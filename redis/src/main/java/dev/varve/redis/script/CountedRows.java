@@ -2,21 +2,22 @@ package dev.varve.redis.script;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The rows of a collection, which report each row that is read.
  *
- * @param step may stop the command by an exception
+ * @param step takes the length of the value, or 0 if that is not read. It may stop the command by an exception
  */
-record CountedRows(Rows rows, Runnable step) implements Rows {
+record CountedRows(Rows rows, IntConsumer step) implements Rows {
 
     /** Deleting a range reads it without a report. Beyond so many rows, a scan reports the range first. */
     private static final int UNCOUNTED_MAX = 10_000;
 
     private Visitor counting(Visitor visitor) {
         return row -> {
-            step.run();
+            step.accept(row.length());
             return visitor.visit(row);
         };
     }
@@ -41,25 +42,26 @@ record CountedRows(Rows rows, Runnable step) implements Rows {
 
     @Override
     public byte @Nullable [] get(byte[] suffix) {
-        step.run();
-        return rows.get(suffix);
+        byte[] value = rows.get(suffix);
+        step.accept(value == null ? 0 : value.length);
+        return value;
     }
 
     @Override
     public int length(byte[] suffix) {
-        step.run();
+        step.accept(0);
         return rows.length(suffix);
     }
 
     @Override
     public boolean put(byte[] suffix, byte[] value) {
-        step.run();
+        step.accept(0);
         return rows.put(suffix, value);
     }
 
     @Override
     public boolean delete(byte[] suffix) {
-        step.run();
+        step.accept(0);
         return rows.delete(suffix);
     }
 

@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Holds one run of a script to its limits of time and memory, and passes its work on to the view, which stops a quick
- * run. Close it to free the memory. Not thread-safe.
+ * run. The scripts of a {@link ScriptGroup} share the limits of time. Close it to free the memory. Not thread-safe.
  */
 final class RunLimits implements Supervisor, AutoCloseable {
 
@@ -23,6 +23,12 @@ final class RunLimits implements Supervisor, AutoCloseable {
      */
     private static final long SHORT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
+    /**
+     * Waits may prolong the scripts by so much beyond their time limit. The client of a write waits half a second
+     * longer, and so learns that nothing was written.
+     */
+    private static final int WAIT_SECONDS_MAX = 2;
+
     /** Stops a script that shares a write with other commands, and has to run alone. */
     static final class NotAlone extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -33,22 +39,27 @@ final class RunLimits implements Supervisor, AutoCloseable {
     }
 
     private final Scripts scripts;
+    private final ScriptCall call;
     private final KeyView view;
-    private final long timeLimitNanos;
-    private final boolean alone;
+    private final ScriptGroup group;
+    private final long startNanos;
+    private final long startDiskNanos;
 
-    /** The start of the run, by a clock that stands still while the run waits. */
-    private long startNanos;
+    /** The thread's processor time at the start. Reading it is a system call, so only a long group does that. */
+    private long startCpuNanos;
 
+    private boolean readsCpu;
+    private boolean isKillable;
     private long takenBytes;
     private boolean hasReserve;
 
-    RunLimits(Scripts scripts, KeyView view, long timeLimitNanos, boolean alone) {
+    RunLimits(Scripts scripts, ScriptCall call, KeyView view, ScriptGroup group) {
         this.scripts = scripts;
+        this.call = call;
         this.view = view;
-        this.timeLimitNanos = timeLimitNanos;
-        this.alone = alone;
-        this.startNanos = busyNanos();
+        this.group = group;
+        this.startNanos = scripts.nanos();
+        this.startDiskNanos = view.diskNanos();
     }
 
     /** Returns the failure of a script that exceeds a limit. It fails the whole write. */
@@ -56,8 +67,17 @@ final class RunLimits implements Supervisor, AutoCloseable {
         return new StoreException(StoreException.Kind.TOO_LARGE, reason + "; nothing was written");
     }
 
-    private long busyNanos() {
-        return scripts.nanos() - view.diskNanos();
+    /** Checks the limits before the script starts. Earlier scripts of the group may have used them up. */
+    void begin() {
+        checkTime(0);
+    }
+
+    /** Returns the processor time of this run. Its first milliseconds are estimated. */
+    private long computedNanos(long elapsedNanos) {
+        if (readsCpu) {
+            return scripts.cpuNanos() - startCpuNanos;
+        }
+        return Math.clamp(elapsedNanos - (view.diskNanos() - startDiskNanos), 0, SHORT_NANOS);
     }
 
     /** Stops a quick run, so that a thread of the read pool repeats it. */
@@ -66,18 +86,50 @@ final class RunLimits implements Supervisor, AutoCloseable {
     }
 
     void checkTime() {
-        long spent = busyNanos() - startNanos;
-        if (!alone && spent > SHORT_NANOS) {
+        checkTime(scripts.nanos() - startNanos);
+    }
+
+    private void checkTime(long elapsedNanos) {
+        checkKilled();
+        long allNanos = group.elapsedNanos + elapsedNanos;
+        if (allNanos > SHORT_NANOS && !readsCpu) {
+            becomeLong(elapsedNanos);
+        } else if (allNanos > SHORT_NANOS) {
+            needThread(); // The view then checks its own deadline.
+        }
+        long limitNanos = call.extraNanos();
+        if (allNanos <= limitNanos && (call.isAlone() || elapsedNanos <= SHORT_NANOS)) {
+            return; // A thread computes no longer than the time that passes.
+        }
+        long computedNanos = computedNanos(elapsedNanos);
+        boolean computedTooLong = group.computedNanos + computedNanos > limitNanos;
+        boolean waitedTooLong = allNanos - limitNanos > TimeUnit.SECONDS.toNanos(WAIT_SECONDS_MAX);
+        if (!call.isAlone() && (computedNanos > SHORT_NANOS || computedTooLong || waitedTooLong)) {
             throw new NotAlone();
-        } else if (spent > timeLimitNanos) {
-            throw exceeded("the script has run longer than the limit of "
-                    + TimeUnit.NANOSECONDS.toMillis(timeLimitNanos) + " ms (--script-time-limit)");
-        } else if (spent > SHORT_NANOS) {
-            needThread();
+        } else if (computedTooLong || waitedTooLong) {
+            throw exceeded((group.elapsedNanos == 0 ? "the script has " : "the scripts of the transaction have ")
+                    + (computedTooLong ? "run longer than" : "run and waited " + WAIT_SECONDS_MAX + " s longer than")
+                    + " the limit of " + TimeUnit.NANOSECONDS.toMillis(limitNanos) + " ms (--script-time-limit)");
         }
     }
 
-    /** Passes on the steps of a script that has ended. */
+    private void becomeLong(long elapsedNanos) {
+        needThread();
+        startCpuNanos = scripts.cpuNanos() - computedNanos(elapsedNanos);
+        readsCpu = true;
+        if (call.isAlone()) {
+            scripts.longRuns().add(call, view.tenant());
+            isKillable = true;
+        }
+    }
+
+    private void checkKilled() {
+        if (call.isKilled()) {
+            throw exceeded("Script killed by user with SCRIPT KILL");
+        }
+    }
+
+    /** Passes on the steps of a script. */
     void spend(long steps) {
         view.spend((int) Math.min(Integer.MAX_VALUE, steps / STEPS_PER_READ));
     }
@@ -103,7 +155,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
             return hasReserve ? limit : Math.min(limit, FREE_BYTES);
         }
         long wanted = Math.min(limit, bytes + bytes / 2);
-        if (wanted <= takenBytes || scripts.memory().tryTake(wanted - takenBytes)) {
+        if (wanted <= takenBytes || scripts.memory().tryTake(view.tenant(), wanted - takenBytes)) {
             takenBytes = Math.max(takenBytes, wanted);
             return takenBytes;
         }
@@ -112,30 +164,36 @@ final class RunLimits implements Supervisor, AutoCloseable {
     }
 
     private void awaitReserve() {
-        if (!alone) {
+        if (!call.isAlone()) {
             throw new NotAlone();
         }
         needThread();
-        long before = scripts.nanos();
-        scripts.memory().awaitReserve();
+        scripts.memory().awaitReserve(view.tenant(), this::checkTime);
         hasReserve = true;
-        startNanos += scripts.nanos() - before;
         releaseTaken();
     }
 
     private void releaseTaken() {
         if (takenBytes > 0) {
-            scripts.memory().release(takenBytes);
+            scripts.memory().release(view.tenant(), takenBytes);
             takenBytes = 0;
         }
     }
 
+    /** Fails the write if the script was killed after its last check, since the killer was told so. */
     @Override
     public void close() {
         releaseTaken();
         if (hasReserve) {
             hasReserve = false;
-            scripts.memory().releaseReserve();
+            scripts.memory().releaseReserve(view.tenant());
+        }
+        long elapsedNanos = scripts.nanos() - startNanos;
+        group.computedNanos += computedNanos(elapsedNanos);
+        group.elapsedNanos += elapsedNanos;
+        if (isKillable) {
+            scripts.longRuns().remove(call);
+            checkKilled();
         }
     }
 }

@@ -4,6 +4,7 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.ThreadShare;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.redis.Arguments;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A call of a script as an operation. Its result is the encoded reply. It travels to the leader with the name of the
- * script. A leader that lacks the script has the call {@linkplain #complete sent again} with the text. Immutable.
+ * script. A leader that lacks the script has the call {@linkplain #complete sent again} with the text. Thread-safe.
  */
 final class ScriptCall implements EncodedOperation {
 
@@ -36,10 +37,13 @@ final class ScriptCall implements EncodedOperation {
     private static final int IN_PIPELINE = 8;
     private static final int WITH_TEXT = 16;
 
+    /** Set by the leader when it decodes the call. It is not sent. */
+    private static final int FORWARDED = 256;
+
     private final Scripts scripts;
     private final String name;
 
-    /** Null on a leader that lacks the script. */
+    /** Null for a forwarded call without the text. */
     private final @Nullable Script script;
 
     /** The number of keys, the keys and the values. */
@@ -51,6 +55,9 @@ final class ScriptCall implements EncodedOperation {
     private final int timeLimitMillis;
 
     private final List<byte[]> keys;
+
+    /** A run may be repeated, also when a pipeline is split, so the call remembers this. */
+    private volatile boolean killed;
 
     ScriptCall(
             Scripts scripts,
@@ -93,22 +100,51 @@ final class ScriptCall implements EncodedOperation {
         return (flags & flag) != 0;
     }
 
+    /** Returns whether the write has no commands of a pipeline that the script could delay. */
+    boolean isAlone() {
+        return !has(IN_PIPELINE);
+    }
+
+    void kill() {
+        killed = true;
+    }
+
+    boolean isKilled() {
+        return killed;
+    }
+
+    /** Returns the script of a forwarded call, or null. Only the view knows the tenant for whom it is cached. */
+    private @Nullable Script received(KeyView view, ScriptGroup group) {
+        Tenant user = Tenant.user(view.tenant().user()); // This node does not learn when the connection ends.
+        if (script != null && has(WITH_TEXT)) {
+            Script cached = scripts.cache().put(script, user, false);
+            cached.markLoaded();
+            group.carry(cached);
+            return cached;
+        }
+        Script cached = scripts.cache().use(name, user);
+        return cached != null ? cached : group.carried(name);
+    }
+
     @Override
     public Result apply(KeyView view) {
-        if (script == null) {
+        ScriptGroup group = ScriptGroup.of(view);
+        Script called = has(FORWARDED) ? received(view, group) : script;
+        if (called == null) {
             return Result.of(Result.Failure.SEND_AGAIN);
         }
         ReplyBytes out = new ReplyBytes(has(VERSION_3), view);
-        try (RunLimits limits = new RunLimits(scripts, view, extraNanos(), !has(IN_PIPELINE))) {
-            Chunk chunk = script.chunk();
+        try (RunLimits limits = new RunLimits(scripts, this, view, group)) {
+            limits.begin();
+            Chunk chunk = called.chunk();
             if (chunk == null) {
                 limits.needThread();
-                chunk = scripts.compile(script, new Meter(limits));
+                chunk = scripts.compile(called, new Meter(limits));
             }
             if (has(LOAD_ONLY)) {
                 out.bulk(name);
             } else {
-                new ScriptRun(scripts, view, limits, arguments, has(READ_ONLY)).run(script, chunk, out);
+                new ScriptRun(scripts, view, limits, arguments, has(READ_ONLY)).run(called, chunk, out);
             }
         } catch (CommandException e) {
             out.error(e.reply());
@@ -171,7 +207,7 @@ final class ScriptCall implements EncodedOperation {
 
     @Override
     public EncodedOperation complete(Collection<String> carried) {
-        int text = carried.contains(name) ? 0 : WITH_TEXT; // The leader caches the text when it reads the first call.
+        int text = carried.contains(name) ? 0 : WITH_TEXT; // The leader keeps the text of the first call.
         carried.add(name);
         return new ScriptCall(scripts, name, script, arguments, (flags & ~IN_PIPELINE) | text, timeLimitMillis);
     }
@@ -194,14 +230,11 @@ final class ScriptCall implements EncodedOperation {
 
     /** Reads a call after its tag. It compiles nothing. */
     static ScriptCall decode(ByteBuffer in, Scripts scripts) {
-        int flags = in.get();
+        int flags = Byte.toUnsignedInt(in.get()) | FORWARDED;
         int timeLimitMillis = in.getInt();
         String name = new String(take(in, Script.NAME_LENGTH), StandardCharsets.US_ASCII);
         byte[] text = take(in, in.getInt());
-        Script script = (flags & WITH_TEXT) == 0 ? scripts.find(name) : scripts.add(text);
-        if (script != null && (flags & WITH_TEXT) != 0) {
-            script.markLoaded();
-        }
+        Script script = (flags & WITH_TEXT) == 0 ? null : new Script(Script.nameOf(text), text);
         return new ScriptCall(scripts, name, script, Arguments.decode(in), flags, timeLimitMillis);
     }
 

@@ -96,7 +96,7 @@ final class ScriptRun {
             throw RunLimits.exceeded("stack overflow in the script: " + e.getMessage());
         }
         limits.spend(meter.unreportedSteps());
-        logLines.forEach(line -> scripts.log(script, line));
+        logLines.forEach(line -> scripts.log(view.tenant(), script, line));
     }
 
     private String message(LuaError error) {

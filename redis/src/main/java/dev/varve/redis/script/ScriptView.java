@@ -6,7 +6,9 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +19,10 @@ import org.jspecify.annotations.Nullable;
 final class ScriptView implements KeyView, AutoCloseable {
 
     /** The clock is read after so many steps. */
-    private static final int CLOCK_STEPS = 1000;
+    private static final int CLOCK_STEPS = 100;
+
+    /** Copying or comparing so many bytes takes about as long as a step. */
+    private static final int STEP_BYTES = 256;
 
     private final KeyView view;
     private final RunLimits limits;
@@ -27,6 +32,10 @@ final class ScriptView implements KeyView, AutoCloseable {
     ScriptView(KeyView view, RunLimits limits) {
         this.view = view;
         this.limits = limits;
+    }
+
+    private void read(int bytes) {
+        worked(1 + bytes / STEP_BYTES);
     }
 
     private void worked(int more) {
@@ -56,8 +65,9 @@ final class ScriptView implements KeyView, AutoCloseable {
 
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
-        worked(1);
-        return view.get(key, lengthMax);
+        StoredValue value = view.get(key, lengthMax);
+        read(value == null || !value.isString() ? 0 : Math.clamp(lengthMax, 0, value.length()));
+        return value;
     }
 
     @Override
@@ -71,7 +81,7 @@ final class ScriptView implements KeyView, AutoCloseable {
     @Override
     public @Nullable Rows rows(byte[] key) {
         Rows rows = view.rows(key);
-        return rows == null ? null : new CountedRows(rows, () -> worked(1));
+        return rows == null ? null : new CountedRows(rows, this::read);
     }
 
     // ---- The size of a write bounds the work of these methods ----
@@ -124,6 +134,16 @@ final class ScriptView implements KeyView, AutoCloseable {
     @Override
     public long diskNanos() {
         return view.diskNanos();
+    }
+
+    @Override
+    public Tenant tenant() {
+        return view.tenant();
+    }
+
+    @Override
+    public <T> T shared(Class<T> type, Supplier<T> initial) {
+        return view.shared(type, initial);
     }
 
     @Override

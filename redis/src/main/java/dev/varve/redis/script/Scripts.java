@@ -2,6 +2,7 @@ package dev.varve.redis.script;
 
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.ThreadShare;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.lua.Supervisor;
@@ -13,9 +14,9 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,9 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     /** More text, of one script or of one transaction, is compiled by a thread of the read pool. */
     public static final int AT_ONCE_BYTES_MAX = 64 << 10;
+
+    /** One tenant's texts that event loops compile in a tenth of a second. That takes them a few milliseconds. */
+    private static final int AT_ONCE_BYTES_PER_PERIOD = 4 * AT_ONCE_BYTES_MAX;
 
     private static final int LOG_LINES_PER_SECOND = 100;
     private static final Arguments NO_KEYS = new Arguments(new byte[][] {{'0'}});
@@ -55,7 +59,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     /**
      * What scripts may use.
      *
-     * @param timeLimit how long a script may compute
+     * @param timeLimit how much processor time a script, or all scripts of a transaction, may take
      * @param memoryBytes how much a script may allocate; at most a third of the heap is allowed
      * @param readThreads the size of the read pool, of which scripts use half
      * @param heapBytes the size of the heap. The cache, and the memory that running scripts share, take a 16th each
@@ -65,25 +69,28 @@ public final class Scripts implements EncodedOperation.Decoder {
     private final RedisNode node;
     private final Limits limits;
     private final LongSupplier clock;
+    private final LongSupplier cpuClock;
     private final Consumer<String> log;
     private final ScriptCache cache;
     private final ScriptMemory memory;
     private final ThreadShare share;
+    private final LongRuns longRuns = new LongRuns();
+    private final RateBudget compiledAtOnce =
+            new RateBudget(AT_ONCE_BYTES_PER_PERIOD, AT_ONCE_BYTES_PER_PERIOD, Duration.ofMillis(100));
+    private final RateBudget logLines =
+            new RateBudget(LOG_LINES_PER_SECOND, LOG_LINES_PER_SECOND / 2, Duration.ofSeconds(1));
     private volatile int timeLimitMillis;
-
-    /** The second in which lines were last logged, and their number. Guarded by this. */
-    private long logSecond;
-
-    private int logLines;
 
     /**
      * @param clock a monotonic time in nanoseconds
+     * @param cpuClock the processor time of the calling thread, in nanoseconds
      * @param log takes the lines of {@code redis.log}
      */
-    public Scripts(RedisNode node, Limits limits, LongSupplier clock, Consumer<String> log) {
+    public Scripts(RedisNode node, Limits limits, LongSupplier clock, LongSupplier cpuClock, Consumer<String> log) {
         this.node = node;
         this.limits = limits;
         this.clock = clock;
+        this.cpuClock = cpuClock;
         this.log = log;
         this.cache = new ScriptCache(Math.min(CACHE_BYTES, limits.heapBytes / 16));
         this.memory = new ScriptMemory(limits.heapBytes / 16);
@@ -123,21 +130,29 @@ public final class Scripts implements EncodedOperation.Decoder {
         cache.clear();
     }
 
+    /** Ends the long runs of some tenants on this node, which then write nothing. Returns whether there are any. */
+    public boolean kill(Predicate<Tenant> tenants) {
+        return longRuns.kill(tenants);
+    }
+
+    /** Lets the scripts of a connection that has ended count with those of all other such connections. */
+    public void disown(Tenant connection) {
+        cache.transfer(connection, Tenant.ANONYMOUS);
+    }
+
     /**
      * Returns the script that {@code EVAL} or {@code EVALSHA} names, and caches a new one.
      *
+     * @param mayCompile false to leave even a short text to the read pool
      * @throws CommandException if the script is unknown or wrong, or the number of keys is wrong
      */
-    public Script named(Arguments arguments, boolean bySha1) {
-        return named(arguments, bySha1, true);
-    }
-
-    /** Does the same. Unless it may compile, it leaves even a short text to the read pool. */
-    public Script named(Arguments arguments, boolean bySha1, boolean mayCompile) {
+    public Script named(Tenant tenant, Arguments arguments, boolean bySha1, boolean mayCompile) {
         Script script = null;
         if (!bySha1 || arguments.bytes(1).length == Script.NAME_LENGTH) {
             ScriptCall.countKeys(arguments.from(2));
-            script = bySha1 ? find(arguments.text(1)) : load(arguments.bytes(1), mayCompile);
+            script = bySha1
+                    ? cache.use(arguments.text(1).toLowerCase(Locale.ROOT), tenant)
+                    : add(tenant, arguments.bytes(1), false, mayCompile);
         }
         if (script == null) {
             throw unknown();
@@ -172,13 +187,21 @@ public final class Scripts implements EncodedOperation.Decoder {
     }
 
     /**
-     * Returns the script with a text, and caches a new one.
+     * Returns the script of {@code SCRIPT LOAD}, and caches a new one.
      *
      * @param mayCompile false to leave even a short text to the read pool
      */
-    public Script load(byte[] text, boolean mayCompile) {
-        Script script = add(text);
-        if (mayCompile && script.chunk() == null && text.length <= AT_ONCE_BYTES_MAX) {
+    public Script load(Tenant tenant, byte[] text, boolean mayCompile) {
+        return add(tenant, text, true, mayCompile);
+    }
+
+    /** A new script enters the cache before it is compiled. */
+    private Script add(Tenant tenant, byte[] text, boolean byLoad, boolean mayCompile) {
+        Script script = cache.put(new Script(Script.nameOf(text), text), tenant, byLoad);
+        if (mayCompile
+                && script.chunk() == null
+                && text.length <= AT_ONCE_BYTES_MAX
+                && compiledAtOnce.tryTake(tenant, text.length, nanos())) {
             compile(script, new Meter(UNLIMITED));
         }
         return script;
@@ -198,17 +221,6 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     // ---- For calls and runs ----
 
-    /** Returns the script with a text. A new one enters the cache before it is compiled. */
-    Script add(byte[] text) {
-        String name = Script.nameOf(text);
-        Script script = cache.find(name);
-        if (script == null) {
-            script = new Script(name, text);
-            cache.put(script);
-        }
-        return script;
-    }
-
     /** Compiles a script, and drops it from the cache if that is not possible. */
     Chunk compile(Script script, Meter meter) {
         try {
@@ -221,17 +233,10 @@ public final class Scripts implements EncodedOperation.Decoder {
         }
     }
 
-    void log(Script script, String line) {
-        if (mayLog()) {
+    void log(Tenant tenant, Script script, String line) {
+        if (logLines.tryTake(tenant, 1, nanos())) {
             log.accept("Script " + script.name() + ": " + line.replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]", " "));
         }
-    }
-
-    private synchronized boolean mayLog() {
-        long second = TimeUnit.NANOSECONDS.toSeconds(nanos());
-        logLines = second == logSecond ? logLines + 1 : 1;
-        logSecond = second;
-        return logLines <= LOG_LINES_PER_SECOND;
     }
 
     public RedisNode node() {
@@ -240,6 +245,18 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     long nanos() {
         return clock.getAsLong();
+    }
+
+    long cpuNanos() {
+        return cpuClock.getAsLong();
+    }
+
+    ScriptCache cache() {
+        return cache;
+    }
+
+    LongRuns longRuns() {
+        return longRuns;
     }
 
     long memoryLimitBytes() {

@@ -10,7 +10,7 @@
  *   <li>{@code redis.call} calls the function of a command on the run's view, and {@code LuaReply} builds its result.
  *       {@code ReplyConversion} writes the result of the script.
  *   <li>{@code RunLimits} passes the script's work to the view, which stops a quick run. It also enforces the limits of
- *       time and memory, by an exception that fails the whole write.
+ *       time and memory, and {@code SCRIPT KILL}, by an exception that fails the whole write.
  * </ul>
  *
  * <p>An error of Lua becomes the reply, and the changes before it stay. Scripts cannot catch what the view throws.

@@ -3,6 +3,7 @@ package dev.varve.redis.script;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.RedisNode;
@@ -50,6 +51,8 @@ enum ScriptFuzzing {
             (_, method, _) -> switch (method.getName()) {
                 case "spend", "hold" -> null;
                 case "diskNanos", "heldBytes" -> 0L;
+                case "tenant" -> Tenant.ANONYMOUS;
+                case "shared" -> new ScriptGroup();
                 case "random" -> new Random(1);
                 default -> throw new CommandException("ERR there are no keys");
             });
@@ -73,7 +76,7 @@ enum ScriptFuzzing {
     static Scripts scripts() {
         AtomicLong nanos = new AtomicLong();
         Scripts.Limits limits = new Scripts.Limits(Duration.ofMillis(50), 1 << 20, 2, 1 << 28);
-        return new Scripts(new RedisNode(), limits, () -> nanos.addAndGet(1_000_000), _ -> {});
+        return new Scripts(new RedisNode(), limits, () -> nanos.addAndGet(1_000_000), nanos::get, _ -> {});
     }
 
     /** Returns whether the script has ended without an error. */
@@ -81,7 +84,7 @@ enum ScriptFuzzing {
         byte[] text = script.isEmpty() ? input : script.getBytes(ISO_8859_1);
         Arguments arguments = new Arguments(new byte[][] {{'e'}, text, {'0'}, input});
         try {
-            byte[] reply = scripts.call(scripts.named(arguments, false), arguments, false, true)
+            byte[] reply = scripts.call(scripts.named(Tenant.ANONYMOUS, arguments, false, true), arguments, false, true)
                     .operations()
                     .getFirst()
                     .apply(VIEW)

@@ -10,6 +10,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
@@ -21,6 +22,7 @@ import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -32,6 +34,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -53,6 +56,9 @@ class ScriptsTest {
     private static final int THREADS = 4;
     private static final long HEAP_BYTES = 32 << 20;
     private static final long MINUTE = Duration.ofMinutes(1).toNanos();
+
+    private static final Tenant ANN = Tenant.user("ann");
+    private static final Tenant BOB = Tenant.user("bob");
 
     /** Each line has a script and, behind {@code =>}, its reply in RESP3. */
     private static final String REPLIES = """
@@ -87,6 +93,7 @@ class ScriptsTest {
             """;
 
     private final AtomicLong nanos = new AtomicLong();
+    private final AtomicLong cpuNanos = new AtomicLong();
     private final List<String> log = new CopyOnWriteArrayList<>();
     private final ExecutorService pool = Executors.newFixedThreadPool(
             THREADS,
@@ -97,19 +104,28 @@ class ScriptsTest {
     private final Semaphore clockReads = new Semaphore(0);
 
     private volatile long tickNanos;
+
+    /** Whether the time passes without the processor, as while a script waits for the disk. */
+    private volatile boolean waits;
+
     private Store store;
     private LocalSequencer sequencer;
 
     private Scripts node() {
         Scripts.Limits limits = new Scripts.Limits(Duration.ofSeconds(1), 8 << 20, THREADS, HEAP_BYTES);
-        return new Scripts(new RedisNode(), limits, this::clock, log::add);
+        return new Scripts(new RedisNode(), limits, this::clock, cpuNanos::get, log::add);
     }
 
     private long clock() {
         if (Thread.currentThread().getName().startsWith("pool-") && clockReads.availablePermits() < 1000) {
             clockReads.release();
         }
-        return nanos.addAndGet(tickNanos);
+        return pass(tickNanos);
+    }
+
+    private long pass(long moreNanos) {
+        cpuNanos.addAndGet(waits ? 0 : moreNanos);
+        return nanos.addAndGet(moreNanos);
     }
 
     @BeforeAll
@@ -132,23 +148,30 @@ class ScriptsTest {
 
     private static EncodedOperation call(Scripts node, String script, String... rest) {
         Arguments arguments = arguments(Stream.concat(Stream.of("EVAL", script), Stream.of(rest)));
-        return (EncodedOperation) node.call(node.named(arguments, false), arguments, false, true)
-                .operations()
-                .getFirst();
+        return (EncodedOperation)
+                node.call(node.named(Tenant.ANONYMOUS, arguments, false, true), arguments, false, true)
+                        .operations()
+                        .getFirst();
     }
 
-    /** Returns the reply with spaces for line ends, or the reason why nothing was written. */
-    private CompletableFuture<String> submit(EncodedOperation operation) {
+    /** Returns the last reply with spaces for line ends, or the reason why nothing was written. */
+    private CompletableFuture<String> submit(EncodedOperation... operations) {
+        return submit(Tenant.ANONYMOUS, operations);
+    }
+
+    private CompletableFuture<String> submit(Tenant tenant, EncodedOperation... operations) {
         CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+        Write write = new Write().continueOnFailure(Integer.MAX_VALUE);
+        Stream.of(operations).forEach(write::add);
         sequencer.submit(
-                new Write().add(operation).continueOnFailure(Integer.MAX_VALUE).command(Sender.ANONYMOUS),
+                write.command(new Sender(Sender.ANONYMOUS.user(), 0, 0, tenant)),
                 Durability.ACCEPTED,
                 outcome::complete);
         return outcome.thenApply(ended -> {
             if (ended instanceof Outcome.Failed failed) {
                 return "failed: " + failed.failure().getMessage();
             }
-            Result result = ((Outcome.Committed) ended).results().getFirst();
+            Result result = ((Outcome.Committed) ended).results().getLast();
             return result.failure() != null
                     ? result.failure().name()
                     : new String(Objects.requireNonNull(result.value()), ISO_8859_1)
@@ -273,7 +296,7 @@ class ScriptsTest {
             assertThat(endless).noneMatch(CompletableFuture::isDone);
         } finally {
             while (!endless.stream().allMatch(CompletableFuture::isDone)) {
-                nanos.addAndGet(MINUTE);
+                pass(MINUTE);
                 LockSupport.parkNanos(1_000_000);
             }
         }
@@ -289,9 +312,11 @@ class ScriptsTest {
                 .toList();
 
         assertThat(replies).allMatch(reply -> reply.join().equals(":6"));
-        assertThat(scripts.memory().tryTake(HEAP_BYTES / 16)).isTrue();
-        assertThat(scripts.memory().tryTake(1)).isFalse();
-        scripts.memory().release(HEAP_BYTES / 16);
+        assertThat(scripts.memory().tryTake(ANN, HEAP_BYTES / 16)).isTrue();
+        assertThat(scripts.memory().tryTake(ANN, 1)).isFalse();
+        assertThat(scripts.memory().tryTake(BOB, HEAP_BYTES / 128)).isTrue();
+        scripts.memory().release(BOB, HEAP_BYTES / 128);
+        scripts.memory().release(ANN, HEAP_BYTES / 16);
     }
 
     @Test
@@ -303,10 +328,7 @@ class ScriptsTest {
         assertThat(call.encode().length).isLessThan(100);
         assertThat(submit(leader.decode(call.encode())).join()).isEqualTo("SEND_AGAIN");
         EncodedOperation complete = leader.decode(call.complete(new HashSet<>()).encode());
-        assertThat(Objects.requireNonNull(leader.find(Script.nameOf(text.getBytes(ISO_8859_1))))
-                        .chunk())
-                .as("decoding compiles nothing")
-                .isNull();
+        assertThat(leader.cachedScripts()).as("decoding compiles nothing").isZero();
         assertThat(submit(complete).join()).isEqualTo("$1 a");
         assertThat(submit(leader.decode(call.encode())).join()).isEqualTo("$1 a");
     }
@@ -318,7 +340,7 @@ class ScriptsTest {
         EncodedOperation waiting = call(node, table, "0");
         Script script = Objects.requireNonNull(node.find(Script.nameOf(table.getBytes(ISO_8859_1))));
         for (int i = 0; i < 50; i++) {
-            node.add(("return " + i + " --" + "x".repeat(50_000)).getBytes(ISO_8859_1));
+            call(node, "return " + i + " --" + "x".repeat(50_000), "0");
         }
 
         assertThat(script.chunk()).isNull();
@@ -367,18 +389,88 @@ class ScriptsTest {
     }
 
     @Test
-    void theCacheDropsTheLeastRecentlyUsedScripts() {
-        Scripts node = node();
-        String padding = " --" + "x".repeat(50_000);
-        String used = node.add(("return 0" + padding).getBytes(ISO_8859_1)).name();
-        String unused = node.add(("return -1" + padding).getBytes(ISO_8859_1)).name();
-        for (int i = 1; i < 100; i++) {
-            call(node, "return " + i + padding, "0");
-            assertThat(node.find(used)).isNotNull();
+    void aTransactionKeepsAScriptThatTheLeaderDropsAtOnce() {
+        Scripts leader = node();
+        for (int i = 0; i < 3; i++) {
+            leader.load(ANN, ("--" + i + "x".repeat(600_000)).getBytes(ISO_8859_1), false);
         }
+        EncodedOperation call = call(scripts, "return 7 --" + "x".repeat(600_000), "0");
+        Set<String> carried = new HashSet<>();
+        EncodedOperation first = leader.decode(call.complete(carried).encode());
+        EncodedOperation second = leader.decode(call.complete(carried).encode());
 
-        assertThat(node.find(unused)).isNull();
-        assertThat(node.cachedBytes()).isBetween(HEAP_BYTES / 20, HEAP_BYTES / 16);
+        assertThat(submit(first, second).join()).isEqualTo(":7");
+        assertThat(leader.cachedScripts()).isEqualTo(3);
+    }
+
+    @Test
+    void eventLoopsCompileOnlyAShareForEachTenant() {
+        Scripts node = node();
+        List<Script> many = IntStream.range(0, 200)
+                .mapToObj(i -> node.load(ANN, ("--" + i + "x".repeat(5000)).getBytes(ISO_8859_1), true))
+                .toList();
+
+        assertThat(many.getFirst().chunk()).isNotNull();
+        assertThat(many.getLast().chunk()).isNull();
+        assertThat(node.load(BOB, ("--" + "x".repeat(60_000)).getBytes(ISO_8859_1), true)
+                        .chunk())
+                .isNotNull();
+        pass(MINUTE);
+        assertThat(node.load(ANN, many.getLast().text(), true).chunk()).isNotNull();
+    }
+
+    @Test
+    void aScriptThatOnlyWaitsEndsToo() {
+        waits = true;
+        try {
+            assertThat(whileTimePasses(call(scripts, "while true do end", "0")))
+                    .contains("has run and waited 2 s longer than the limit of 1000 ms");
+        } finally {
+            waits = false;
+        }
+    }
+
+    @Test
+    void theScriptsOfATransactionShareOneTimeLimit() {
+        EncodedOperation slow = call(scripts, "for i = 1, 2e4 do end return redis.call('incr', 'shared')", "0");
+        EncodedOperation[] many = Collections.nCopies(100, slow).toArray(EncodedOperation[]::new);
+        tickNanos = 1_000_000;
+        try {
+            assertThat(submit(many).join()).contains("the scripts of the transaction have run longer than the limit");
+            assertThat(submit(slow).join()).isEqualTo(":1");
+        } finally {
+            tickNanos = 0;
+        }
+    }
+
+    @Test
+    void aCommandOnFewLargeValuesIsEndedToo() {
+        eval("for i = 1, 20 do redis.call('rpush', 'large', ('x'):rep(5e4)) end");
+
+        assertThat(whileTimePasses(call(scripts, "redis.call('lpos', 'large', 'none')", "0"), 100_000_000))
+                .contains("limit of 1000 ms");
+    }
+
+    @Test
+    void aKilledScriptWritesNothingAndDoesNotRunAgain() {
+        scripts.setTimeLimitMillis(Scripts.TIME_LIMIT_MAX.toMillis());
+        EncodedOperation endless = call(scripts, "redis.call('set', 'killed', 1) while true do end", "0");
+        scripts.setTimeLimitMillis(0);
+        tickNanos = 10_000;
+        try {
+            CompletableFuture<String> reply = submit(ANN, endless);
+            while (!scripts.kill(ANN::equals)) {
+                assertThat(scripts.kill(BOB::equals)).isFalse();
+                assertThat(reply).isNotDone();
+                LockSupport.parkNanos(1_000_000);
+            }
+            assertThat(reply.join()).contains("Script killed by user");
+        } finally {
+            tickNanos = 0;
+        }
+        assertThat(scripts.kill(_ -> true)).isFalse();
+        assertThat(submit(ANN, endless).join()).contains("Script killed by user");
+        assertThat(eval("return redis.call('exists', 'killed')")).isEqualTo(":0");
     }
 
     @Test

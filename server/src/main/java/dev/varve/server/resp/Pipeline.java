@@ -41,7 +41,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     private boolean awaitsMemory;
     private boolean over;
 
-    /** @param deadlineNanos is extended by the time that scripts may take */
+    /** @param deadlineNanos is extended by the time limit of scripts, which they share */
     Pipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
         super(connection, 0);
         this.connection = connection;
@@ -69,12 +69,11 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         long nanos = 0;
         for (int i = 0; i < commands.size(); i++) {
             PipedCommand command = commands.get(i);
-            long own = 0;
+
             for (int j = 0; j < command.direct.operations().size(); j++) {
                 Operation operation = command.direct.operations().get(j);
-                own += operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0;
+                nanos = Math.max(nanos, operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0);
             }
-            nanos = Math.max(nanos, own);
         }
         return nanos;
     }

@@ -283,6 +283,7 @@ final class RespConnection extends Connection {
         unsubscribe();
         queue.end();
         backlog.close();
+        server().scripts().disown(login.client().tenant());
     }
 
     // ---- What every protocol implements ----

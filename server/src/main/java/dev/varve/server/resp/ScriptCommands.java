@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The commands for scripts. The client's node answers all of them but the calls. */
+/** The commands for scripts. The client's node answers all of them but the calls and {@link ScriptKill}. */
 final class ScriptCommands {
 
     private static final List<String> HELP = List.of(
@@ -21,7 +21,7 @@ final class ScriptCommands {
             "FLUSH [ASYNC|SYNC]",
             "    Remove all scripts from the cache of this node.",
             "KILL",
-            "    Answer NOTBUSY. A script ends at its time limit, and delays only its own keys.",
+            "    End your running scripts on all nodes; with the right admin, those of all users.",
             "LOAD <script>",
             "    Compile a script, cache it on this node, and return its SHA-1.",
             "HELP",
@@ -42,7 +42,7 @@ final class ScriptCommands {
     private static RespCommand.Planner eval(boolean bySha1, boolean readOnly, boolean mayCompile) {
         return (connection, arguments) -> {
             RespServer server = connection.server();
-            Script script = server.scripts().named(arguments, bySha1, mayCompile);
+            Script script = server.scripts().named(connection.tenant(), arguments, bySha1, mayCompile);
             ScriptLoads loads = connection.session().scripts();
             if (bySha1 && !loads.has(script)) {
                 throw Scripts.unknown();
@@ -89,6 +89,14 @@ final class ScriptCommands {
     }
 
     /** {@code SCRIPT} with a subcommand. */
+    static void script(RespConnection connection, Request request, Arguments arguments) {
+        if (arguments.is(1, "KILL")) {
+            new ScriptKill(connection, request).start();
+        } else {
+            connection.plans().run(request, script(connection, arguments, true));
+        }
+    }
+
     static Plan script(RespConnection connection, Arguments arguments) {
         return script(connection, arguments, true);
     }
@@ -96,13 +104,13 @@ final class ScriptCommands {
     private static Plan script(RespConnection connection, Arguments arguments, boolean mayCompile) {
         Scripts scripts = connection.server().scripts();
         if (arguments.is(1, "LOAD")) {
-            Script script = scripts.load(arguments.bytes(2), mayCompile);
+            Script script = scripts.load(connection.tenant(), arguments.bytes(2), mayCompile);
             connection.session().scripts().add(script);
             return scripts.planLoad(script);
         } else if (arguments.is(1, "EXISTS")) {
             return exists(scripts, connection.session().scripts(), arguments);
         } else if (arguments.is(1, "KILL")) {
-            throw new CommandException("NOTBUSY No scripts in execution right now.");
+            throw new CommandException("NOTBUSY SCRIPT KILL has no effect in a transaction. Send it alone");
         } else if (arguments.is(1, "HELP")) {
             return Plan.reply(out -> {
                 out.array(HELP.size());

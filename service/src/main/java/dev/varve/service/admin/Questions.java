@@ -36,7 +36,9 @@ public final class Questions {
         /** The measurements from which findings are made. */
         FINDINGS(16),
         /** The progress that backup commands have reported. */
-        BACKUPS(17);
+        BACKUPS(17),
+        /** The scripts that {@code SCRIPT KILL} ends. */
+        SCRIPTS(18);
 
         private final int number;
 
