@@ -54,6 +54,12 @@ final class Requests {
             LOGIN slowlog help
             LOGIN acl whoami
             LOGIN module list
+            LOGIN acl help
+            LOGIN client help
+            LOGIN command help
+            LOGIN config help
+            LOGIN memory help
+            LOGIN module help
             ADMIN config resetstat
             LOGIN sentinel get-master-addr-by-name $text
             LOGIN sentinel master varve
