@@ -49,6 +49,12 @@ public final class ServeCommand implements Callable<Integer> {
     /** The heap must be able to hold the largest write so often. The launcher has the same number. */
     private static final long LEAST_HEAP_WRITES = 12;
 
+    /** The JVM's own memory. With the heap, it has to fit into the five eighths that store and requests leave. */
+    private static final long JVM_BYTES = 64 << 20;
+
+    /** A server under load was measured to stay within this budget if its writes are small, but not within 128 MiB. */
+    private static final long LEAST_MEMORY_BYTES = 192 << 20;
+
     private static final int KEY_BYTES_BOUND = 65_535;
     private static final int CONNECTIONS_MAX = 1_000_000;
     /** The cache of a server without a budget. It is larger than that of a store inside another program. */
@@ -495,6 +501,15 @@ public final class ServeCommand implements Callable<Integer> {
             console.say("--memory is " + Sizes.show(bytes) + ", but the heap of this JVM can grow to "
                     + Sizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, leastHeap) >> 20)
                     + "m, or start the server with the launcher 'varve', which sets it.");
+        }
+        long least = Math.max(LEAST_MEMORY_BYTES, Math.ceilDiv((JVM_BYTES + leastHeap) * 8 / 5, 1 << 20) << 20);
+        if (bytes < least) {
+            console.say("--memory is " + Sizes.show(bytes) + ", but the process can take more. The least value that"
+                    + " holds is --memory=" + (least >> 20) + "MiB"
+                    + (least > LEAST_MEMORY_BYTES
+                            ? ", or " + (LEAST_MEMORY_BYTES >> 20) + "MiB if --max-value-bytes and --max-batch-bytes"
+                                    + " are at most 4MiB."
+                            : "."));
         }
         builder.requestMemoryBytes(Math.max(bytes / 8, largest));
         return store.withMemory(bytes / 4);

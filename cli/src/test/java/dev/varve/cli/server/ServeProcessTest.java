@@ -212,6 +212,24 @@ class ServeProcessTest {
     }
 
     @Test
+    void aBudgetThatCannotHoldIsTakenWithTheLeastOneThatDoes() {
+        assertThat(warnings("--memory=64MiB")).contains("holds is --memory=256MiB, or 192MiB if --max-value-bytes");
+        assertThat(warnings("--memory=256MiB")).doesNotContain("holds");
+        assertThat(warnings("--memory=1GiB", "--max-value-bytes=64MiB")).contains("holds is --memory=1332MiB");
+        assertThat(warnings("--memory=128MiB", "--max-value-bytes=4MiB", "--max-batch-bytes=4MiB"))
+                .contains("holds is --memory=192MiB.");
+    }
+
+    /** The options are accepted. The start fails only at its address. */
+    private String warnings(String... options) {
+        Shell shell = new Shell();
+        List<String> words = new ArrayList<>(List.of("server", "--data", directory.toString(), "--http=0.0.0.0:0"));
+        words.addAll(List.of(options));
+        assertThat(shell.run(words.toArray(String[]::new))).isEqualTo(ExitCode.FAILED);
+        return shell.err();
+    }
+
+    @Test
     void wrongSettingsAreToldWithoutStartingAnything() {
         Shell shell = new Shell();
         String data = directory.resolve("none").toString();
