@@ -4,6 +4,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.storage.io.Ticker;
 import dev.varve.systemtests.ClusterProcesses;
+import dev.varve.systemtests.LauncherOptions;
 import dev.varve.systemtests.Program;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.testkit.history.HistoryFile;
@@ -125,11 +126,8 @@ final class Chaos {
                 HistoryFile file = new HistoryFile(history());
                 SmallDisk disk = new SmallDisk(tools, MemberFaults.data(directory, nodeOfDisk));
                 ClusterProcesses cluster =
-                        new ClusterProcesses(directory, names, ARGUMENTS, network, (name, jvmOptions, arguments) -> {
-                            List<String> options = new ArrayList<>(jvmOptions);
-                            options.add("-XX:+HeapDumpOnOutOfMemoryError");
-                            options.add("-XX:HeapDumpPath=" + directory.resolve(name));
-                            List<String> command = Program.command(options, arguments);
+                        new ClusterProcesses(directory, names, ARGUMENTS, network, (name, _, arguments) -> {
+                            List<String> command = Program.command(jvmOptions(name, arguments), arguments);
                             return name.equals(nodeOfClock) ? MachineFaults.withClock(clock, command) : command;
                         })) {
             cluster.start();
@@ -143,6 +141,16 @@ final class Chaos {
         } finally {
             http.close();
         }
+    }
+
+    /** The launcher's options, with a heap that does not follow the tiny {@code --memory}. */
+    private List<String> jvmOptions(String node, List<String> arguments) {
+        List<String> options = new ArrayList<>(LauncherOptions.of(arguments));
+        options.addAll(
+                List.of("-Xmx160m", "-XX:+HeapDumpOnOutOfMemoryError", "-XX:HeapDumpPath=" + directory.resolve(node)));
+        // The tests' AOT cache has profiles that were made with other options. The JVM would refuse the whole cache.
+        options.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTReplayTraining"));
+        return options;
     }
 
     /** Leaves only the faults of the plan. */
