@@ -3,6 +3,9 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.Ticker;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,10 +23,50 @@ class RedisClusterTest {
 
     private static final int KEYS = 60;
 
+    /** Some clients send a command again after three seconds without a reply. */
+    private static final Duration WITHIN_THREE_SECONDS = Duration.ofSeconds(3).minusMillis(1);
+
+    /** The clock of a node's timeouts. It follows the machine's clock, except while the test has paused it. */
+    private static final class PausedTicker implements Ticker {
+
+        private boolean paused;
+
+        /** The time while it is paused, and otherwise its distance to the machine's clock. */
+        private long nanos;
+
+        synchronized void pause() {
+            nanos += System.nanoTime();
+            paused = true;
+        }
+
+        synchronized void advance(Duration time) {
+            nanos += time.toNanos();
+        }
+
+        synchronized void resume() {
+            nanos -= System.nanoTime();
+            paused = false;
+        }
+
+        @Override
+        public synchronized long nanos() {
+            return paused ? nanos : nanos + System.nanoTime();
+        }
+
+        @Override
+        public long elapsedNanos() {
+            return Ticker.system().elapsedNanos();
+        }
+    }
+
     @Test
     void anyNodeContinuesAScanAndRepliesWithoutAMajorityToo(@TempDir Path directory) throws Exception {
         ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
         try (HttpCluster cluster = new HttpCluster(directory, options -> options.resp(free))) {
+            PausedTicker ticker = new PausedTicker();
+            Environment real = Environment.system();
+            cluster.setEnvironments(node ->
+                    node.equals("c") ? new Environment(real.files(), ticker, real.wallClock(), real.random()) : real);
             cluster.startAll();
             List<RedisSocket> clients = new ArrayList<>();
             for (String node : HttpCluster.NODES) {
@@ -68,16 +111,27 @@ class RedisClusterTest {
                     .as("one node is away")
                     .isEqualTo(":1");
 
-            // Otherwise clients would close the connection and send the command again.
             cluster.stop("b");
             for (int i = 0; i < 3; i++) { // The first one may still find a leader, which then steps down.
-                long begin = System.nanoTime();
-                assertThat(clients.getLast().call("INCR", "n")).matches("-(LOADING|UNKNOWN) .*");
-                assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(3));
+                assertThat(incrementWithinThreeSeconds(clients.getLast(), ticker))
+                        .matches("-(LOADING|UNKNOWN) .*");
             }
             for (RedisSocket client : clients) {
                 client.close();
             }
+        }
+    }
+
+    /** Returns the reply. The node's clock stops short of three seconds, so a later reply never comes. */
+    private static String incrementWithinThreeSeconds(RedisSocket client, PausedTicker ticker) throws IOException {
+        ticker.pause();
+        try {
+            client.sendAll(List.of(List.of("PING"), List.of("INCR", "n")));
+            assertThat(client.reply()).as("the node has read both commands").isEqualTo("+PONG");
+            ticker.advance(WITHIN_THREE_SECONDS);
+            return client.reply();
+        } finally {
+            ticker.resume();
         }
     }
 

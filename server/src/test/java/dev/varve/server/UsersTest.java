@@ -92,9 +92,9 @@ class UsersTest extends SharedServer {
         assertThat(get("/read?key=a", secret).text()).isEqualTo(none.text());
     }
 
-    /** The time shows no stranger whether a user or an id exists. */
+    /** The hash takes nearly all the time of a check, so the time shows no stranger whether a user or an id exists. */
     @Test
-    void everyRefusalTakesTheSameTime() throws IOException {
+    void everyRefusalComputesOneHash() throws IOException {
         String secret = add(admin, "timed");
         String disabled = add(admin, "off");
         String expired = secret(admin, "timed", "?expires=1s");
@@ -111,24 +111,19 @@ class UsersTest extends SharedServer {
                 throw new UncheckedIOException(e);
             }
         });
-        List<List<Long>> nanos = List.of(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-        double difference = 1;
-        while (difference >= 0.05 && nanos.getFirst().size() < 10_000) { // A busy machine needs more tries.
-            for (int i = 0; i < 1000; i++) {
-                for (int each = 0; each < refused.size(); each++) {
-                    long begun = System.nanoTime();
-                    int status = get("/read?key=a", refused.get(each)).status();
-                    nanos.get(each).add(System.nanoTime() - begun);
-                    assertThat(status).isEqualTo(401);
-                }
+        CountedHashes hashes = new CountedHashes();
+        Security.insertProviderAt(hashes, 1);
+        try {
+            for (String each : refused) {
+                disconnect(); // A connection remembers its last secret.
+                connect();
+                hashes.count.set(0);
+                assertThat(get("/read?key=a", each).status()).isEqualTo(401);
+                assertThat(hashes.count).as("refusal %d", refused.indexOf(each)).hasValue(1);
             }
-            List<Long> medians = nanos.stream()
-                    .map(all -> all.stream().sorted().toList().get(all.size() / 2))
-                    .sorted()
-                    .toList();
-            difference = (double) medians.getLast() / medians.getFirst() - 1;
+        } finally {
+            Security.removeProvider(hashes.getName());
         }
-        assertThat(difference).isLessThan(0.05);
     }
 
     @Test

@@ -1,10 +1,10 @@
 package dev.varve.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
 import java.net.URI;
@@ -35,11 +35,19 @@ class OverdueKeysTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
-        server = VarveServer.start(ServerOptions.builder(directory.resolve("data"))
+        server = VarveServer.start(options(directory));
+        client = connect(server);
+    }
+
+    private static ServerOptions options(Path directory) {
+        return ServerOptions.builder(directory.resolve("data"))
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .build());
-        client = new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
+                .build();
+    }
+
+    private static RedisSocket connect(VarveServer to) throws IOException {
+        return new RedisSocket(Objects.requireNonNull(to.respAddress()).getPort());
     }
 
     @AfterEach
@@ -131,16 +139,19 @@ class OverdueKeysTest {
     }
 
     @Test
-    void aWatchedKeyThatExpiresStopsTheTransaction() throws IOException {
-        client.call("SET", "k", "7", "PX", "300");
-        client.call("WATCH", "k");
-        boolean watched = !client.call("PTTL", "k").equals(client.call("PTTL", "none"));
-        pause(Duration.ofMillis(301));
-        client.call("MULTI");
-        client.call("SET", "l", "1");
-        client.call("EXEC");
-        assumeTrue(watched, "the machine was too slow to watch the key in time");
-        assertThat(client.call("EXISTS", "l")).isEqualTo(client.call("EXISTS", "none"));
+    void aWatchedKeyThatExpiresStopsTheTransaction(@TempDir Path directory) throws IOException {
+        StoppedTime time = new StoppedTime();
+        try (VarveServer stopped = time.start(options(directory));
+                RedisSocket watching = connect(stopped)) {
+            watching.call("SET", "k", "7", "PX", "300");
+            watching.call("WATCH", "k");
+            assertThat(watching.call("EXISTS", "k")).isEqualTo(":1");
+            time.advance(Duration.ofMillis(301));
+            watching.call("MULTI");
+            watching.call("SET", "l", "1");
+            assertThat(watching.call("EXEC")).isEqualTo("*-1");
+            assertThat(watching.call("EXISTS", "l")).isEqualTo(":0");
+        }
     }
 
     @Test

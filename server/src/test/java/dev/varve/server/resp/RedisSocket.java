@@ -37,7 +37,7 @@ public final class RedisSocket implements AutoCloseable {
     }
 
     /** Sends several commands at once. */
-    void sendAll(List<List<String>> commands) throws IOException {
+    public void sendAll(List<List<String>> commands) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         for (List<String> arguments : commands) {
             out.writeBytes(("*" + arguments.size() + "\r\n").getBytes(ISO_8859_1));
@@ -80,7 +80,7 @@ public final class RedisSocket implements AutoCloseable {
         socket.shutdownOutput();
     }
 
-    String reply() throws IOException {
+    public String reply() throws IOException {
         return read().flat();
     }
 

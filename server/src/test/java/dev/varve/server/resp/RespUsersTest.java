@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.StoppedTime;
 import dev.varve.server.Timeouts;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Durability;
@@ -30,6 +31,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -43,12 +45,13 @@ class RespUsersTest {
     private static final String SET_SCRIPT = "return redis.call('set', KEYS[1], ARGV[1])";
 
     private final HttpClient http = HttpClient.newHttpClient();
+    private final StoppedTime time = new StoppedTime();
     private VarveServer server;
     private String admin;
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
-        server = VarveServer.start(ServerOptions.builder(directory)
+        server = time.start(ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .build());
@@ -309,14 +312,10 @@ class RespUsersTest {
         String expiring = secret(admin, "brief", "?expires=5s");
         String removed = secret(admin, "brief", "");
         try (RedisSocket client = connect(expiring);
-                RedisSocket polling = connect(expiring);
                 RedisSocket other = connect(removed)) {
-            // The secret can expire within a command of this connection. Only its next command then closes it.
-            String reply = polling.call("GET", "none");
-            while (reply.equals("$-1")) {
-                reply = polling.call("GET", "none");
-            }
-            assertThat(reply).isEqualTo("-NOAUTH Authentication required.");
+            time.advance(Duration.ofMillis(4999));
+            assertThat(client.call("GET", "none")).isEqualTo("$-1");
+            time.advance(Duration.ofMillis(2));
             assertThat(client.call("GET", "none")).isEqualTo("-NOAUTH Authentication required.");
             assertThatThrownBy(() -> client.call("PING")).isInstanceOf(IOException.class);
 
@@ -391,24 +390,20 @@ class RespUsersTest {
                 .sum();
     }
 
+    /** {@code bench/startup} measures how long this takes. */
     @Test
-    void aThousandConnectionsLogInWithinASecond() throws Exception {
-        long shortestNanos = Long.MAX_VALUE;
+    @Tag("proof")
+    void aThousandConnectionsLogInAtOnce() throws Exception {
         List<RedisSocket> clients = new ArrayList<>();
         for (int i = 0; i < 1000; i++) {
             clients.add(connect(admin));
         }
-        for (int round = 0; round < 5 && shortestNanos > 1_000_000_000; round++) { // The machine may be busy.
-            long begun = System.nanoTime();
-            for (RedisSocket client : clients) {
-                client.send(List.of("AUTH", admin));
-            }
-            for (RedisSocket client : clients) {
-                assertThat(client.reply()).isEqualTo("+OK");
-            }
-            shortestNanos = Math.min(shortestNanos, System.nanoTime() - begun);
+        for (RedisSocket client : clients) {
+            client.send(List.of("AUTH", admin));
         }
-        assertThat(Duration.ofNanos(shortestNanos)).isLessThan(Duration.ofSeconds(1));
+        for (RedisSocket client : clients) {
+            assertThat(client.reply()).isEqualTo("+OK");
+        }
         for (RedisSocket client : clients) {
             client.close();
         }
