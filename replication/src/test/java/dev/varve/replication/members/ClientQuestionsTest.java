@@ -20,7 +20,7 @@ class ClientQuestionsTest {
     @Test
     @Tag("proof")
     void questionsThatANodeNeverAnswersLeaveRoomForRaft() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String follower = cluster.other(leader);
             ServedStore asking = cluster.node(leader);

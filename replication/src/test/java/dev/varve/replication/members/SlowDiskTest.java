@@ -16,15 +16,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
+/** Runs alone: its clusters need the usual election timeout, so a stall of half a second would cause an election. */
+@Isolated
 class SlowDiskTest {
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
-
-    /** A heartbeat times out after this time, so such a stall can cause an election. */
-    private static final long STALL_MILLIS = ClusterOptions.ELECTION_MILLIS_DEFAULT / 2;
-
-    private static final int ATTEMPTS = 5;
 
     private final SlowDisk disk = new SlowDisk();
 
@@ -113,20 +111,11 @@ class SlowDiskTest {
 
     /**
      * The slow node must not depose its successor, although each of its syncs outlasts the election timeout. A longer
-     * timeout would hide that fault. So the test starts again if the process stalls and the leader changes.
+     * timeout would hide that fault.
      */
     @Test
     @Tag("proof")
     void aLeaderWhoseDiskIsSlowIsFollowedByOneWithAFastDiskWhichStays() throws Exception {
-        for (int spoiled = 1; !handsOverOnce(); spoiled++) {
-            assertThat(spoiled)
-                    .as("attempts with a stall and a second change of leader")
-                    .isLessThan(ATTEMPTS);
-        }
-    }
-
-    /** Returns false if the successor lost leadership and a stall explains that. Any other loss fails the test. */
-    private static boolean handsOverOnce() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String slow = cluster.awaitLeader(null);
             ServedStore other = cluster.node(cluster.other(slow));
@@ -136,20 +125,10 @@ class SlowDiskTest {
                 String leader = other.view().leader();
                 return leader != null && !leader.equals(slow);
             });
-            try (StallWatch stalls = new StallWatch()) {
-                String fast = cluster.awaitLeader(slow);
-                long after = System.nanoTime() + 5 * SECOND;
-                putUntil(other, () -> System.nanoTime() - after > 0);
-                String leader = cluster.awaitLeader(null);
-                long stallMillis = stalls.longestMillis();
-                if (!leader.equals(fast) && stallMillis >= STALL_MILLIS) {
-                    return false;
-                }
-                assertThat(leader)
-                        .as("the leader; the longest stall took %d ms", stallMillis)
-                        .isEqualTo(fast);
-                return true;
-            }
+            String fast = cluster.awaitLeader(slow);
+            long after = System.nanoTime() + 5 * SECOND;
+            putUntil(other, () -> System.nanoTime() - after > 0);
+            assertThat(cluster.awaitLeader(null)).isEqualTo(fast);
         }
     }
 

@@ -47,8 +47,13 @@ class ClusterNodeTest {
     }
 
     private static CompletableFuture<String> submit(ServedStore node, Command command) {
+        return submit(node, command, 60);
+    }
+
+    private static CompletableFuture<String> submit(ServedStore node, Command command, int timeoutSeconds) {
         CompletableFuture<String> ended = new CompletableFuture<>();
-        node.submit(command, Durability.MAJORITY, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), answered -> {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
+        node.submit(command, Durability.MAJORITY, deadline, answered -> {
             switch (answered) {
                 case Outcome.Committed(long revision, var _) -> {
                     ended.complete("revision " + revision);
@@ -192,7 +197,7 @@ class ClusterNodeTest {
 
     @Test
     void aFollowerWhoseDiskIsFullCatchesUpByItselfWhenThereIsSpace() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String full = fillAFollower(cluster, leader);
 
@@ -226,7 +231,7 @@ class ClusterNodeTest {
 
     @Test
     void whenAllDisksAreFullPutsAreRefusedAndGoOnByThemselves() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             assertThat(writeSurely(cluster.node(leader), put("before"))).startsWith("revision");
             fillAllDisks(cluster, leader);
@@ -245,7 +250,7 @@ class ClusterNodeTest {
 
     @Test
     void aRepeatedRequestGetsTheSameAnswerWhenAllDisksAreFull() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             Command request = named("a", put("one"));
             String first = write(cluster.node(leader), request);
@@ -304,16 +309,16 @@ class ClusterNodeTest {
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun));
             assertThat(cluster.node(failing).unready()).contains("failed");
 
-            begun = System.nanoTime();
-            assertThat(write(cluster.node(failing), put("brought to the new leader")))
+            // The node cannot apply the write, and must not wait for that until the deadline.
+            assertThat(submit(cluster.node(failing), put("brought to the new leader"), 3600)
+                            .get(90, TimeUnit.SECONDS))
                     .startsWith("revision");
-            assertThat(System.nanoTime() - begun).isLessThan(TimeUnit.SECONDS.toNanos(20));
         }
     }
 
     @Test
     void anyNodeWaitsForARevisionThatAnotherHasTold() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             for (int i = 0; i < 20; i++) {
                 String written = writeSurely(cluster.node(leader), put("value " + i));
@@ -372,7 +377,7 @@ class ClusterNodeTest {
 
     @Test
     void aMemberThatIsRemovedIsToldSoAndOthersGoOn() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String removed = cluster.other(leader);
             String stays = cluster.other(leader, removed);
@@ -395,7 +400,7 @@ class ClusterNodeTest {
      */
     @Test
     void aMemberThatIsRemovedTwiceAtOnceStaysRemoved() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String removed = cluster.other(leader);
             List<CompletableFuture<String>> asked = Stream.generate(

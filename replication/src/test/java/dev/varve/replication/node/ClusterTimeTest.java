@@ -194,7 +194,7 @@ class ClusterTimeTest {
 
     @Test
     void aSessionOfAnHourIsGoneWhenTheMachinesHaveSleptForTenHours() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             putExpiring(cluster.node(leader), "hour", Duration.ofHours(1));
             putExpiring(cluster.node(leader), "day", Duration.ofDays(1));

@@ -124,7 +124,7 @@ class ClusterUsersTest {
 
     @Test
     void theLogHasNoWriteOfARemovedUserAndNobodyElseNotices() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leads = cluster.awaitLeader(null);
             ServedStore leader = cluster.node(leads);
             ServedStore follower = cluster.node(cluster.other(leads));
@@ -167,7 +167,7 @@ class ClusterUsersTest {
 
     @Test
     void theLeaderChecksTheRightsAndTheSecretOfTheUser() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leads = cluster.awaitLeader(null);
             ServedStore follower = cluster.node(cluster.other(leads));
             String slow = cluster.other(leads, cluster.other(leads));
@@ -286,7 +286,7 @@ class ClusterUsersTest {
 
     @Test
     void aLearnerKnowsTheUsers() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             cluster.startStranger("n4");
             assertThat(MembersTest.change(cluster.node("n1"), MemberChange.ADD_LEARNER, "n4"))
                     .isEmpty();

@@ -65,7 +65,7 @@ class ComputedChangesTest {
 
     @Test
     void aFollowerGetsTheResultsOfATransaction() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             ServedStore follower = cluster.node(cluster.other(cluster.awaitLeader(null)));
             for (int i = 0; i < 20; i++) {
                 assertThat(submit(follower, append()).get(90, TimeUnit.SECONDS))
@@ -80,7 +80,7 @@ class ComputedChangesTest {
     /** The client then learns at once that the write was made, but not what came of it. */
     @Test
     void theResultsOfARepeatedTransactionAreNotRemembered() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             ServedStore follower = cluster.node(cluster.other(cluster.awaitLeader(null)));
             RequestId name = RequestId.ofNode(1, 2, 3);
             assertThat(submit(follower, append().named(name)).get(90, TimeUnit.SECONDS))

@@ -97,24 +97,12 @@ public final class InProcessCluster implements AutoCloseable {
     private boolean rebuilds;
 
     public InProcessCluster() throws Exception {
-        this(RETENTION_BYTES, null);
+        this(environment -> {});
     }
 
     /** @param prepare is done with the disk of the node that founds the cluster, before anything is started */
     public InProcessCluster(Consumer<Environment> prepare) throws Exception {
-        this(RETENTION_BYTES, null, prepare);
-    }
-
-    /**
-     * @param damaged if given, one bit of what is sent of a checkpoint is wrong, once; set when that has happened
-     */
-    public InProcessCluster(long retentionBytes, @Nullable AtomicBoolean damaged) throws Exception {
-        this(retentionBytes, damaged, environment -> {});
-    }
-
-    private InProcessCluster(long retentionBytes, @Nullable AtomicBoolean damaged, Consumer<Environment> prepare)
-            throws Exception {
-        this(retentionBytes, damaged, prepare, disk -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT);
+        this(RETENTION_BYTES, null, prepare, disk -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT);
     }
 
     private InProcessCluster(
@@ -146,9 +134,18 @@ public final class InProcessCluster implements AutoCloseable {
                 ClusterOptions.ELECTION_MILLIS_DEFAULT);
     }
 
-    /** Starts a cluster whose leader outlasts short stalls of the machine, for tests that assert which node leads. */
-    static InProcessCluster calm() throws Exception {
-        return new InProcessCluster(RETENTION_BYTES, null, environment -> {}, disk -> {}, CALM_ELECTION_MILLIS);
+    /** Starts a cluster whose leader outlasts short stalls of the machine. Use it unless elections are the subject. */
+    public static InProcessCluster calm() throws Exception {
+        return calm(RETENTION_BYTES, null);
+    }
+
+    /**
+     * Starts a calm cluster that keeps so much log for members that are away.
+     *
+     * @param damaged if given, one bit of what is sent of a checkpoint is wrong, once; set when that has happened
+     */
+    public static InProcessCluster calm(long retentionBytes, @Nullable AtomicBoolean damaged) throws Exception {
+        return new InProcessCluster(retentionBytes, damaged, environment -> {}, disk -> {}, CALM_ELECTION_MILLIS);
     }
 
     /** Starts all nodes, which wait for each other, and waits until they are members and know who leads. */
@@ -435,10 +432,19 @@ public final class InProcessCluster implements AutoCloseable {
         }
     }
 
+    /** The last node usually leads, and waits two election timeouts for a successor. The test goes on meanwhile. */
     @Override
     public void close() {
-        List.copyOf(nodes.keySet()).forEach(this::stop);
-        threads.shutdownNow();
+        nodes.keySet().stream().limit(Math.max(0, nodes.size() - 1)).toList().forEach(this::stop);
+        List<RestartingNode> last = List.copyOf(nodes.values());
+        nodes.clear();
+        threads.execute(() -> {
+            try {
+                last.forEach(RestartingNode::close);
+            } finally {
+                threads.shutdownNow();
+            }
+        });
         LATEST.remove();
     }
 }

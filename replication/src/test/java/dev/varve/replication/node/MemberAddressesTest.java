@@ -108,7 +108,7 @@ class MemberAddressesTest {
 
     @Test
     void aNodeThatMovesIsFoundByAll() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             lead(cluster, "n1");
             cluster.stop("n2");
             cluster.move("n2");
@@ -121,7 +121,7 @@ class MemberAddressesTest {
 
     @Test
     void aSecondProcessUnderTheNameOfAMemberIsToldWhereThatOneIs() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             lead(cluster, "n1");
             try (RestartingNode second = cluster.startNamesake("n2")) {
                 InProcessCluster.until("it says so", () -> {

@@ -116,7 +116,7 @@ public class MembersTest {
 
     @Test
     void aLearnerHasTheDataAndVotesWhenItIsPromoted() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             ServedStore leader = cluster.node(cluster.awaitLeader(null));
             startLearner(cluster, "n4", leader);
             assertThat(seen(cluster.node("n4"), "n4")).matches(view -> view.learner() && !view.voter());
@@ -157,7 +157,7 @@ public class MembersTest {
 
     @Test
     void aRemovedNodeStaysOutWhoeverLeadsUntilItIsAdded() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String first = cluster.awaitLeader(null);
             String removed = cluster.other(first);
             String next = cluster.other(first, removed);
@@ -191,7 +191,7 @@ public class MembersTest {
     /** Nobody writes after its restart. */
     @Test
     void theLearnerOfALoneVoterHasAllDataAfterARestart() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String name = cluster.awaitLeader(null);
             ServedStore leader = cluster.node(name);
             startLearner(cluster, "n4", leader);
@@ -275,7 +275,7 @@ public class MembersTest {
     /** As when the answer was lost, and the repetition comes much later. */
     @Test
     void aRemovalIsAnsweredAgainWhenWhatIsRememberedMustBeReadFromTheDisk() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leads = cluster.awaitLeader(null);
             ServedStore leader = cluster.node(leads);
             String removed = cluster.other(leads);
@@ -296,7 +296,7 @@ public class MembersTest {
 
     @Test
     void whoseRemovalFailedIsNotRememberedAsRemoved() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String last = cluster.awaitLeader(null);
             for (String each : InProcessCluster.NAMES) {
                 if (!each.equals(last)) {

@@ -46,7 +46,7 @@ class OverdueKeysTest {
 
     @Test
     void noMemberReadsAKeyThatHadExpiredWhenItWasWritten() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             for (int i = 0; i < 60; i++) {
                 put(cluster.node(leader), Duration.ofNanos(1000));
@@ -59,7 +59,7 @@ class OverdueKeysTest {
 
     @Test
     void aMemberThatHasStartedTrustsItsClockOnlyAfterItHasAskedTheLeader() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String follower = cluster.other(leader);
             long revision = put(cluster.node(leader), Duration.ofHours(1));

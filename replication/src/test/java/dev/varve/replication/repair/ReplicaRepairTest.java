@@ -98,7 +98,7 @@ class ReplicaRepairTest {
 
     @Test
     void damagedTablesAndValuesAreRepairedFromTheOtherNodes() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             fill(cluster, 1);
             fill(cluster, 2);
             String leader = cluster.awaitLeader(null);
@@ -151,7 +151,7 @@ class ReplicaRepairTest {
 
     @Test
     void aDamagedVoteIsWrittenAgainWhileItIsStillKnown() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             put(cluster.node("n1"), key(1), value(1, 1));
             String hurt = cluster.other(cluster.awaitLeader(null));
             SimulatedDisk disk = cluster.disk(hurt).disk();
@@ -174,7 +174,7 @@ class ReplicaRepairTest {
     /** Until a table is repaired, what is damaged in it is read of another node. */
     @Test
     void whatIsDamagedIsReadElsewhere() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             fill(cluster, 1);
             String leader = cluster.awaitLeader(null);
             String hurt = cluster.other(leader);
@@ -201,7 +201,7 @@ class ReplicaRepairTest {
 
     @Test
     void replicasAreComparedWhileTheyAreWrittenTo() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             fill(cluster, 1);
             CompletableFuture<Void> written = CompletableFuture.runAsync(() -> {
                 try {
@@ -230,7 +230,7 @@ class ReplicaRepairTest {
 
     @Test
     void aNodeThatIsDownIsNamed() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             put(cluster.node("n1"), key(1), value(1, 1));
             String leader = cluster.awaitLeader(null);
             String down = cluster.other(leader);

@@ -35,7 +35,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
@@ -58,7 +57,7 @@ class CatchUpTest {
 
     /** Starts a cluster that keeps little log for members that are away. */
     private static InProcessCluster shortLogs() throws Exception {
-        return new InProcessCluster(RETENTION_BYTES, null);
+        return InProcessCluster.calm(RETENTION_BYTES, null);
     }
 
     /** Writes until the leader's log no longer has the entries that a member which has now gone needs. */
@@ -68,15 +67,7 @@ class CatchUpTest {
         for (int i = 0; firstIndex(cluster) <= lastIndex + 1 || i < 300; i++) {
             assertThat(i).as("puts until the log is truncated").isLessThan(20_000);
             random.nextBytes(value);
-            try {
-                put(cluster.node(through), "key " + random.nextInt(200), value);
-            } catch (ExecutionException e) { // Leaders change where the machine of the test is busy.
-                assertThat(e.getCause())
-                        .isInstanceOfSatisfying(
-                                StoreException.class,
-                                cause -> assertThat(cause.kind())
-                                        .isIn(StoreException.Kind.OUTCOME_UNKNOWN, StoreException.Kind.NO_LEADER));
-            }
+            put(cluster.node(through), "key " + random.nextInt(200), value);
         }
     }
 
@@ -125,7 +116,7 @@ class CatchUpTest {
 
     @Test
     void aRestartOfTheOthersDoesNotTakeTheLogFromAFollowerThatIsAway() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster(16 << 20, null)) {
+        try (InProcessCluster cluster = InProcessCluster.calm(16 << 20, null)) {
             String leader = cluster.awaitLeader(null);
             String away = cluster.other(leader);
             putMany(cluster, 100);
@@ -386,7 +377,7 @@ class CatchUpTest {
     @Test
     void aDamagedPieceIsNotTakenAndFetchedAgain() throws Exception {
         AtomicBoolean damaged = new AtomicBoolean();
-        try (InProcessCluster cluster = new InProcessCluster(RETENTION_BYTES, damaged)) {
+        try (InProcessCluster cluster = InProcessCluster.calm(RETENTION_BYTES, damaged)) {
             String leader = cluster.awaitLeader(null);
             String away = cluster.other(leader);
             leaveBehind(cluster, away, leader);
@@ -522,7 +513,7 @@ class CatchUpTest {
 
     @Test
     void aMemberThatHasFailedDoesNotMakeAnotherOneDispensable() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String failing = cluster.other(leader);
             String rebuilt = cluster.other(leader, failing);

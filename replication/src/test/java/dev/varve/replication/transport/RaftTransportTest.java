@@ -146,13 +146,13 @@ class RaftTransportTest {
         try (Stranger silent = Stranger.listening()) {
             peers.move("b", silent.address());
             assertThatThrownBy(() -> Peers.call(client, "b", 1, LONG_MILLIS)).isInstanceOf(NotSentException.class);
-            long begin = System.nanoTime();
             for (int i = 0; i < 3; i++) {
                 Thread.sleep(100); // Another attempt is made by now.
+                // A call that had waited for the attempt would say "the call to b failed".
                 assertThatThrownBy(() -> Peers.call(client, "b", 1, LONG_MILLIS))
-                        .isInstanceOf(NotSentException.class);
+                        .isInstanceOf(NotSentException.class)
+                        .hasMessageStartingWith("there is no connection to b");
             }
-            assertThat(System.nanoTime() - begin).isLessThan(TimeUnit.MILLISECONDS.toNanos(patienceMillis));
         }
         peers.start("b").server().registerProcessor(Echo.answering());
         assertThat(Peers.callUntilAnswered(client, "b", 42, LONG_MILLIS)).isEqualTo(42);
