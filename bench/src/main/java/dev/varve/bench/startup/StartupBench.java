@@ -28,6 +28,8 @@ import picocli.CommandLine.Option;
         description = {
             "Starts 'varve server' with an empty store, waits until /readyz answers 200, and puts values.",
             "Reports the rate and the latencies of each of the first seconds, and of the last ones.",
+            "Then " + Logins.CONNECTIONS
+                    + " Redis connections log in. Another server is filled, killed and started again.",
             "Prints a table, and writes it with JSON and a chart."
         },
         footer = {
@@ -41,6 +43,7 @@ public final class StartupBench implements Callable<Integer> {
     private static final int VALUE_BYTES = 256;
     private static final int ROUNDS_MAX = 50;
     private static final int SECONDS_MAX = 600;
+    private static final int KEYS_MAX = 100_000_000;
     private static final String DATA = "data";
     private static final String SERVER = "varve";
 
@@ -71,6 +74,13 @@ public final class StartupBench implements Callable<Integer> {
                     + " compiled. Default: ${DEFAULT-VALUE}.")
     private int warmUp;
 
+    @Option(
+            names = "--keys",
+            paramLabel = "N",
+            defaultValue = "1000000",
+            description = "Keys of the server that is killed. The targets are for the default: ${DEFAULT-VALUE}.")
+    private int keys;
+
     @Mixin
     private OutputDirectory output = new OutputDirectory();
 
@@ -88,11 +98,13 @@ public final class StartupBench implements Callable<Integer> {
         Commands.bounds("--rounds", rounds, 1, ROUNDS_MAX);
         Commands.bounds("--seconds", seconds, 1, SECONDS_MAX);
         Commands.bounds("--warm-up", warmUp, 0, SECONDS_MAX);
+        Commands.bounds("--keys", keys, 1, KEYS_MAX);
         Processes processes = Processes.below(output.path("startup"));
         Map<String, String> facts = Machine.describe(processes.directory());
         facts.put("Java", Runtime.version().toString());
         facts.put(
                 "load", "%d rounds of %d s, %d clients put %d bytes".formatted(rounds, seconds, CLIENTS, VALUE_BYTES));
+        facts.put("restart", "after a kill, with %d keys".formatted(keys));
         StartupReport report = new StartupReport(facts, seconds, measure(processes));
         output.publish(console, "startup", report.markdown(), report.json(), Map.of("startup.svg", report.svg()));
         return ExitCode.OK;
@@ -110,19 +122,19 @@ public final class StartupBench implements Callable<Integer> {
             Results.Round round = new Results.Round(Machine.busyShare());
             steps.say("round " + (number + 1) + " of " + rounds);
             StartupReport.add(round, measure(processes, round, seconds));
+            StartupReport.addRestart(round, restart(processes));
             results.add(round);
         }
         return results;
     }
 
-    /** Starts a server, puts values, and stops the server. */
+    /** Starts a server, puts values, lets Redis clients log in, and stops the server. */
     private List<PutLoad.Interval> measure(Processes processes, Results.Round round, int loadSeconds)
             throws IOException {
         InetSocketAddress server = new InetSocketAddress(InetAddress.getLoopbackAddress(), ServerStarter.freePort());
         String address = "127.0.0.1:" + server.getPort();
-        List<String> command =
-                new ArrayList<>(program.isEmpty() ? List.of(output.program().toString()) : program);
-        command.addAll(List.of("server", "--data", DATA, "--http", address));
+        int redisPort = ServerStarter.freePort();
+        List<String> command = server("--http", address, "--resp", "127.0.0.1:" + redisPort);
         try (ServerStarter starter = new ServerStarter(processes)) {
             long begun = System.nanoTime();
             starter.start(SERVER, command);
@@ -130,9 +142,28 @@ public final class StartupBench implements Callable<Integer> {
             double answers = (System.nanoTime() - begun) / 1e9;
             starter.await(SERVER, () -> starter.answers("http://" + address + "/readyz"));
             StartupReport.addStart(round, answers, (System.nanoTime() - begun) / 1e9);
-            return PutLoad.run(server, CLIENTS, VALUE_BYTES, loadSeconds);
+            List<PutLoad.Interval> load = PutLoad.run(server, CLIENTS, VALUE_BYTES, loadSeconds);
+            StartupReport.addLogins(round, Logins.seconds("http://" + address, redisPort));
+            return load;
         } finally {
             processes.remove(DATA);
         }
+    }
+
+    private Restart restart(Processes processes) throws IOException {
+        String address = ServerStarter.freeAddress();
+        try {
+            return Restart.measure(processes, server("--http", address), "http://" + address, keys);
+        } finally {
+            processes.remove(DATA);
+        }
+    }
+
+    private List<String> server(String... options) {
+        List<String> command =
+                new ArrayList<>(program.isEmpty() ? List.of(output.program().toString()) : program);
+        command.addAll(List.of("server", "--data", DATA));
+        command.addAll(List.of(options));
+        return command;
     }
 }

@@ -24,6 +24,10 @@ final class StartupReport {
     private static final String START = "start";
     private static final String ANSWERS_SECONDS = "answersSeconds";
     private static final String READY_SECONDS = "readySeconds";
+    private static final String LOGIN_SECONDS = "loginSeconds";
+    private static final String RESTART = "restart";
+    private static final String FIRST_READ_SECONDS = "firstReadSeconds";
+    private static final String OPENING_SECONDS = "openingSeconds";
 
     private static final List<Target> TARGETS = List.of(
             new Target(
@@ -37,7 +41,10 @@ final class StartupReport {
                     series(FIRST, Series.P99_MICROS),
                     List.of(),
                     Bound.AT_MOST,
-                    100_000));
+                    100_000),
+            atMost(Logins.CONNECTIONS + " logins, seconds", series(START, LOGIN_SECONDS), 1),
+            atMost("first read after a kill, seconds", series(RESTART, FIRST_READ_SECONDS), 1.2),
+            atMost("opening after a kill, seconds", series(RESTART, OPENING_SECONDS), 0.5));
 
     private final Report report;
     private final int seconds;
@@ -59,6 +66,10 @@ final class StartupReport {
         return new Series(part, VARVE, figure);
     }
 
+    private static Target atMost(String title, Series series, double limit) {
+        return new Target(title, series, List.of(), Bound.AT_MOST, limit);
+    }
+
     private static String second(int number) {
         return "second-" + number;
     }
@@ -71,6 +82,17 @@ final class StartupReport {
      */
     static void addStart(Results.Round round, double answers, double ready) {
         round.add(START, VARVE, Map.of(ANSWERS_SECONDS, answers, READY_SECONDS, ready));
+    }
+
+    static void addLogins(Results.Round round, double seconds) {
+        round.add(START, VARVE, Map.of(LOGIN_SECONDS, seconds));
+    }
+
+    static void addRestart(Results.Round round, Restart restart) {
+        round.add(
+                RESTART,
+                VARVE,
+                Map.of(FIRST_READ_SECONDS, restart.firstReadSeconds(), OPENING_SECONDS, restart.openingSeconds()));
     }
 
     /** Adds the load of a round, from its first second to its last. */

@@ -25,13 +25,17 @@ class StartupBenchTest {
     @Test
     void aNewServerIsMeasuredSecondBySecondAndLeavesNothingBehind(@TempDir Path directory) throws IOException {
         int exitCode = new CommandLine(new StartupBench(Console.system(), PROGRAM))
-                .execute("--rounds=1", "--seconds=2", "--warm-up=0", "--output=" + directory);
+                .execute("--rounds=1", "--seconds=2", "--warm-up=0", "--keys=1000", "--output=" + directory);
         assertThat(exitCode).isEqualTo(ExitCode.OK);
         // A busy machine may answer no put within a given second. The load waits for all answers, so the sum has some.
         assertThat(Files.readString(directory.resolve("startup.md")))
                 .containsPattern("\\| second 1 \\| [0-9,]+ \\|")
                 .containsPattern("\\| second 2 \\| [0-9,]+ \\|")
                 .containsPattern("\\| first 3 s \\| [1-9][0-9,]* \\|")
+                .contains(
+                        "| 1000 logins, seconds |",
+                        "| first read after a kill, seconds |",
+                        "| opening after a kill, seconds |")
                 .doesNotContain("second 3", "last 5 s", "NaN");
         assertThat(Files.readString(directory.resolve("startup.json")))
                 .contains("\"second-2\":{\"Varve\":{", "\"perSecond\":", "\"p99Micros\":", "\"readySeconds\":");
