@@ -23,11 +23,13 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -130,10 +132,7 @@ class BackupServersTest {
             long revision = Long.parseLong(client.put("last".getBytes(UTF_8), new byte[1], PutOptions.defaults())
                     .replaceFirst(".*-", ""));
             assertThat(hold(client, "").revision()).isGreaterThanOrEqualTo(revision);
-            VarveClient.Page log = once.page(Routes.BACKUP_LOG + "?from=1");
-            if (cluster.awaitLeader(null).equals(leader)) { // A slow machine may cause another election.
-                assertThat(log.status()).isEqualTo(503);
-            }
+            assertThat(logStatusesOfFollowers(cluster)).isNotEmpty().containsOnly(503);
 
             cluster.names().stream()
                     .filter(name -> !name.equals(follower))
@@ -141,6 +140,18 @@ class BackupServersTest {
             assertThatThrownBy(() -> hold(once, "?timeout=300ms")).isInstanceOf(VarveException.class);
             assertThat(hold(once, "?stale=true").revision()).isGreaterThanOrEqualTo(revision);
         }
+    }
+
+    /** Asks every node for its log. The leader may have changed, so each answer's header says who gave it. */
+    private static List<Integer> logStatusesOfFollowers(ClusterProcesses cluster) throws Exception {
+        List<Integer> statuses = new ArrayList<>();
+        for (String name : cluster.names()) {
+            HttpResponse<String> log = cluster.get(name, Routes.BACKUP_LOG + "?from=1");
+            if (!log.headers().firstValue("Varve-Leader").orElseThrow().startsWith(name + "=")) {
+                statuses.add(log.statusCode());
+            }
+        }
+        return statuses;
     }
 
     private static BackupHold hold(VarveClient client, String query) {

@@ -11,8 +11,12 @@ import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -28,20 +32,24 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * Every request with large input, against nodes with {@code --memory 256MiB}. Each gets its answer, or a refusal that
- * names the limit. The nodes stay ready, another client writes all the time, and all memory comes back.
+ * names the limit. The nodes stay ready and keep their leader, another client writes all the time, and all memory comes
+ * back.
  *
  * <p>In the short form the rows take turns between the leader and a follower, and the sizes are just large enough to
  * exceed the limits and the heap. It sends only a {@linkplain Requests#sample sample} of the rows.
  * {@code -Dvarve.sizes.full} sends each row to both, with the full sizes.
  */
 @Tag("proof")
+@Isolated // A busy test beside it would cause elections.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class SizesTest {
 
@@ -78,6 +86,7 @@ class SizesTest {
     private List<String> targets;
     private Thread other;
     private int turn;
+    private double term;
 
     /** What is sent for a row, on a connection of its own. */
     private interface Trial {
@@ -108,6 +117,18 @@ class SizesTest {
         nodes.close();
     }
 
+    @BeforeEach
+    void noteTerm() {
+        term = term(nodes.processes().awaitLeader(null));
+    }
+
+    private double term(String name) {
+        ServerProcess node = nodes.processes().node(name);
+        try (VarveClient client = node.client()) {
+            return node.metric(client, "varve_raft_term");
+        }
+    }
+
     @AfterEach
     void nothingIsWrong() {
         List<String> found = faults.stream().distinct().limit(30).toList();
@@ -117,6 +138,9 @@ class SizesTest {
             ServerProcess node = nodes.processes().node(name);
             node.awaitReady();
             assertThat(node.log()).doesNotContain("OutOfMemory", "OutOfDirectMemory", "unexpected error");
+            assertThat(term(name))
+                    .as(() -> "the term of " + name + "\n" + logs())
+                    .isEqualTo(term);
         }
     }
 
@@ -174,10 +198,15 @@ class SizesTest {
         });
         Answer answer;
         int left = requests.size();
+        int unknown = 0;
         do {
             answer = wire.answer(row);
+            unknown += answer.text().startsWith("-UNKNOWN") ? 1 : 0;
             judge(what, row, answer);
         } while (--left > 0 && !answer.text().contains("Connection: close"));
+        if (unknown > 1 && unknown == requests.size()) {
+            faults.add(what + ": no write of the pipeline has succeeded");
+        }
         if (!row.isRedis() && answer.text().contains("Connection: close")) {
             wire.close();
         }
@@ -275,30 +304,52 @@ class SizesTest {
     /** Only the memory for requests holds these back, and a cluster copies each value several times. */
     @Test
     void pipelinesOfLargeWritesThroughAllNodesAtOnce() throws Exception {
-        Row set = new Row(Need.WRITE, "set $key $value", null);
         for (int bytes : List.of(256 << 10, 1 << 20, FULL ? 8_000_000 : 4 << 20)) {
-            List<byte[]> command = set.bytes(SHORT.withBytes("v".repeat(bytes)), null);
-            int commands = ((FULL ? 96 : 24) << 20) / bytes;
-            List<Callable<Answer>> clients = ClusterProcesses.NAMES.stream()
-                    .<Callable<Answer>>map(name -> () -> {
-                        try (Wire wire = nodes.connect(name, true, null)) {
-                            wire.send(Collections.nCopies(commands, command).stream()
-                                    .flatMap(List::stream)
-                                    .toList());
-                            for (int i = 0; i < commands; i++) {
-                                assertThat(wire.reply().text())
-                                        .matches("(?s)\\+OK.*|-(UNKNOWN|LOADING) .*"); // The machine may be too slow.
-                            }
-                            return wire.call("PING");
-                        }
-                    })
+            byte[] value = new byte[bytes];
+            new SplittableRandom(bytes).nextBytes(value);
+            String prefix = "piped/" + bytes + "/";
+            List<Callable<Map<String, String>>> pipelines = ClusterProcesses.NAMES.stream()
+                    .<Callable<Map<String, String>>>map(name -> () -> pipeline(name, prefix + name + "/", value))
                     .toList();
-            try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-                for (Future<Answer> last : threads.invokeAll(clients)) {
-                    assertThat(last.get().text()).startsWith("+PONG");
+            try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+                    VarveClient client = nodes.processes().client(targets.getLast())) {
+                for (Future<Map<String, String>> replies : threads.invokeAll(pipelines)) {
+                    assertThat(replies.get()).containsValue("+OK");
+                    replies.get().forEach((key, reply) -> readBack(client, key, value, reply));
                 }
+                client.deletePrefix(prefix.getBytes(UTF_8));
             }
         }
+    }
+
+    /** Sets many keys to a value in one pipeline. Returns the first word of the reply for each key. */
+    private Map<String, String> pipeline(String node, String prefix, byte[] value) throws IOException {
+        List<String> keys = IntStream.range(0, ((FULL ? 96 : 24) << 20) / value.length)
+                .mapToObj(i -> prefix + i)
+                .toList();
+        try (Wire wire = nodes.connect(node, true, null)) {
+            for (String key : keys) {
+                String head = "*3\r\n$3\r\nSET\r\n$" + key.length() + "\r\n" + key + "\r\n$" + value.length + "\r\n";
+                wire.send(List.of(head.getBytes(UTF_8), value, "\r\n".getBytes(UTF_8)));
+            }
+            Map<String, String> replies = new LinkedHashMap<>();
+            for (String key : keys) {
+                String reply = wire.reply().text();
+                assertThat(reply).as(key).matches("(?s)\\+OK.*|-(UNKNOWN|LOADING) .*");
+                replies.put(key, reply.split("\\s", 2)[0]);
+            }
+            assertThat(wire.call("PING").text()).startsWith("+PONG");
+            return replies;
+        }
+    }
+
+    /** A write that takes longer than Redis clients wait is refused, or has an unknown outcome. */
+    private static void readBack(VarveClient client, String key, byte[] value, String reply) {
+        byte[] found = client.get(key.getBytes(UTF_8));
+        boolean right = found == null ? !reply.equals("+OK") : !reply.equals("-LOADING") && Arrays.equals(found, value);
+        assertThat(right)
+                .as("%s got %s, and has %s", key, reply, found == null ? "no value" : found.length + " bytes")
+                .isTrue();
     }
 
     /** The transaction ends with a key that is too long. So all its commands run, and nothing changes. */
@@ -319,11 +370,9 @@ class SizesTest {
                 String target = "/v1/key?key=" + input.key().apply(i);
                 if (!wire.http("HEAD " + target, "", null).text().matches("(?s).*Content-Length: 4\\d{6}\r.*")) {
                     Row put = new Row(Need.WRITE, "PUT " + target, "$value");
-                    int status = wire.call(put, input.withBytes(LARGE), null).status();
-                    if (status == 504) { // A busy machine can cost the cluster its leader.
-                        status = wire.call(put, input.withBytes(LARGE), null).status();
-                    }
-                    assertThat(status).isEqualTo(204);
+                    assertThat(wire.call(put, input.withBytes(LARGE), null).status())
+                            .as(this::logs)
+                            .isEqualTo(204);
                 }
             }
         }
