@@ -11,7 +11,11 @@ sends a message or does a round of calls. Both processes print:
     wrong TEXT    a result is wrong
     end           the sender has made its last checks, after the end of its input
 
-A job whose number ends in 1 is delayed. One that ends in 2 fails at first, and is retried."""
+A job whose number ends in 1 is delayed. One that ends in 2 fails at first, and is retried.
+
+Jobs may be refused, and messages lost, only during a failover. A failover begins with the jobs that are under way at
+the kill. It ends when the killed node is ready again, and the program has then done 50 jobs in a row without a fault.
+The programs repeat their steps every 50 jobs, so those use every connection."""
 
 import contextlib
 import os
@@ -24,7 +28,17 @@ from programs import Loses
 
 PATIENCE_SECONDS = 120
 UNANSWERED_MAX = 20
+RECOVERY_JOBS = 50
 WORDS = ("ready", "accepted", "refused", "done", "wrong", "end")
+
+
+def first_recovered(after, failed, streak):
+    """Returns the number that begins the first streak without a failed one, of the numbers after the given one."""
+    first = after + 1
+    for number in sorted(failed):
+        if first <= number < first + streak:
+            first = number + 1
+    return first
 
 
 class Trial:
@@ -35,7 +49,7 @@ class Trial:
             "SECRET": server.secret, "KILLS": str(server.kills)}
         self.seen = {word: set() for word in WORDS}
         self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
-        self.feeder, self.clock = None, []
+        self.feeder, self.clock, self.outages = None, [], []
         self.sender, self.sender_output = self.start("send")
         if program.has_worker:
             threading.Thread(target=self.supervise, daemon=True).start()
@@ -104,6 +118,28 @@ class Trial:
     def await_sent(self):
         self.feeder.join()
 
+    @contextlib.contextmanager
+    def outage(self):
+        """Notes the first job that is under way when a node is killed, and the last one sent before it is back."""
+        first = self.answered() + 1
+        if self.program.loses is Loses.MESSAGES:  # They arrive in order.
+            first = min(first, max(map(int, self.seen["done"].copy()), default=0) + 1)
+        yield
+        self.outages.append((first, self.sent))
+
+    def unexplained(self, failed):
+        """Returns in words what the failovers do not explain of the refused or lost jobs, or None."""
+        failed = set(map(int, failed))
+        streak = max(1, min(RECOVERY_JOBS, self.sent // (len(self.outages) + 1) // 2))  # A short run has fewer.
+        failovers = [range(first, first_recovered(last, failed, streak)) for first, last in self.outages]
+        outside = [number for number in failed if not any(number in failover for failover in failovers)]
+        if outside:
+            return (f"{len(outside)} of {self.sent} were refused or lost outside a failover, such as {min(outside)}. "
+                    f"The failovers: {[(failover.start, failover.stop - 1) for failover in failovers]}")
+        if failovers and failovers[-1].stop + streak - 1 > self.sent:
+            return f"it has not done {streak} jobs in a row after the last failover"
+        return None
+
     def missing(self):
         return self.seen["accepted"].copy() - self.seen["done"].copy()
 
@@ -123,22 +159,23 @@ class Trial:
         self.wait(lambda: self.answered() == self.sent)
         waiting = self.await_redelivery() if kills and self.program.redelivery else set()
         loses = self.program.loses if kills else Loses.NOTHING
-        allowed = {Loses.NOTHING: 0, Loses.FETCHED_JOBS: kills * self.program.fetchers, Loses.MESSAGES: self.sent // 2}
-        if self.wait(lambda: len(self.missing()) <= allowed[loses]):
+        allowed = kills * self.program.fetchers if loses is Loses.FETCHED_JOBS else 0
+        if self.wait(lambda: str(self.sent) in self.seen["done"] if loses is Loses.MESSAGES
+                     else len(self.missing()) <= allowed):
             self.wait(lambda: not self.missing(), seconds=30 if loses is Loses.FETCHED_JOBS else 2)
         with contextlib.suppress(BrokenPipeError):
             self.sender.stdin.close()
         self.wait(lambda: self.seen["end"])
-        missing, refused = self.missing(), len(self.seen["refused"])
+        missing, refused = self.missing(), self.seen["refused"].copy()
         if self.seen["wrong"]:
             return self.failure(min(self.seen["wrong"]))
-        if len(missing) > allowed[loses]:
+        if loses is not Loses.MESSAGES and len(missing) > allowed:
             return self.failure(f"{len(missing)} of {self.sent} are not done, such as {min(missing)}")
-        if refused > (self.sent // 2 if kills else 0) or (loses is Loses.MESSAGES and str(self.sent) in missing):
-            return self.failure(f"{refused} of {self.sent} were refused, and {len(missing)} are lost")
+        if fault := self.unexplained(refused | missing if loses is Loses.MESSAGES else refused):
+            return self.failure(fault)
         if not self.seen["end"]:
             return self.failure("it has not come to its end")
-        counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": refused, "lost": len(missing),
+        counts = {"done": len(self.seen["accepted"]) - len(missing), "refused": len(refused), "lost": len(missing),
                   f"done only after {self.program.redelivery}": len(waiting - missing)}
         return ", ".join(f"{count} {word}" for word, count in counts.items() if count)
 
