@@ -9,7 +9,9 @@ module dev.varve.bench {
     requires io.netty.buffer;
     requires io.netty.codec.http;
     requires io.netty.transport;
+    requires java.instrument;
     requires java.net.http;
+    requires jdk.management;
     requires lmdbjava;
     requires rocksdbjni;
     requires static transitive org.jspecify;
@@ -17,6 +19,8 @@ module dev.varve.bench {
     exports dev.varve.bench;
 
     opens dev.varve.bench.backup to
+            info.picocli;
+    opens dev.varve.bench.check to
             info.picocli;
     opens dev.varve.bench.deletions to
             info.picocli;

@@ -25,16 +25,30 @@ public final class ServerStarter implements AutoCloseable {
     private static final long POLL_MILLIS = 50;
 
     private final Processes processes;
+    private final Duration patience;
     private final HttpClient http = HttpClient.newHttpClient();
     private final List<Process> started = new ArrayList<>();
 
     public ServerStarter(Processes processes) {
+        this(processes, START);
+    }
+
+    /** @param patience how long a server may take to get ready */
+    public ServerStarter(Processes processes, Duration patience) {
         this.processes = processes;
+        this.patience = patience;
     }
 
     /** Starts a server. Its output goes to {@code NAME.log}. */
     public Process start(String name, List<String> command) {
         Process process = processes.start(name, command);
+        started.add(process);
+        return process;
+    }
+
+    /** Starts a server whose standard input and output belong to the caller. Its errors go to {@code NAME.log}. */
+    public Process startTalking(String name, List<String> command) {
+        Process process = processes.startTalking(name, command);
         started.add(process);
         return process;
     }
@@ -46,7 +60,7 @@ public final class ServerStarter implements AutoCloseable {
      * @throws Failure if a server has ended or the time is over
      */
     public void await(String name, BooleanSupplier ready) {
-        long deadline = System.nanoTime() + START.toNanos();
+        long deadline = System.nanoTime() + patience.toNanos();
         while (System.nanoTime() < deadline && started.stream().allMatch(Process::isAlive)) {
             if (ready.getAsBoolean()) {
                 return;
@@ -54,7 +68,7 @@ public final class ServerStarter implements AutoCloseable {
             sleep();
         }
         throw new Failure(
-                name + " is not ready after " + START.toSeconds() + " s, or has ended: " + processes.tail(name));
+                name + " is not ready after " + patience.toSeconds() + " s, or has ended: " + processes.tail(name));
     }
 
     /** Returns whether a URL responds with status 200. */

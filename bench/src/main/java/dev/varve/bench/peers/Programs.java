@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /** The other programs that the benchmark needs: the load generators, the peers and other builds of Varve. */
-final class Programs {
+public final class Programs {
 
     /** The programs, each with its Debian package. */
     private static final Map<String, String> NEEDED =
@@ -35,13 +35,14 @@ final class Programs {
         }
     }
 
-    static boolean isInstalled(String program) {
+    /** Returns whether a program is on the PATH. */
+    public static boolean isInstalled(String program) {
         return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":", -1))
                 .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
     }
 
     /** Returns the absolute path of the launcher of another build, or fails if that is no program. */
-    static Path launcher(Path given) {
+    public static Path launcher(Path given) {
         if (!Files.isRegularFile(given) || !Files.isExecutable(given)) {
             throw new Failure(given + " is not a program. Give the launcher 'varve' of another build.");
         }
@@ -49,7 +50,7 @@ final class Programs {
     }
 
     /** Returns the path and the version of a build. The launcher of a clone builds first, if need be. */
-    static String describe(Processes processes, Path launcher) {
+    public static String describe(Processes processes, Path launcher) {
         List<String> lines = processes.run("version", List.of(launcher.toString(), "--version"), BUILD_SECONDS);
         return launcher + ", " + lines.getLast();
     }

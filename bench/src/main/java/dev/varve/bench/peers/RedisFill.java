@@ -62,13 +62,6 @@ final class RedisFill {
         var _ = fill(keys, command(List.of("MSET"), number -> Stream.of("s:" + digits(number), value)));
     }
 
-    /** Writes the keys that {@link Wrk} reads. */
-    void httpKeys() {
-        var _ = fill(
-                KeySpace.KEYS,
-                command(List.of("MSET"), number -> Stream.of(KeySpace.key(number), KeySpace.value(number))));
-    }
-
     /** Writes the hashes that workloads read, and the large sorted set. */
     void collections(int keys) {
         var _ = fill(keys, numbers -> {

@@ -17,9 +17,6 @@ final class RedisLoad {
     /** The latency of the slowest request. */
     static final String SLOWEST_MICROS = "slowestMicros";
 
-    /** The number of requests that were sent. */
-    static final String REQUESTS = "requests";
-
     private static final int FIRST_REQUESTS = 2_000;
     private static final long SECONDS_MAX = 600;
     private static final String LINE_END = "\",?\"?";
@@ -62,7 +59,6 @@ final class RedisLoad {
         }
         figures.put(Series.PER_SECOND, 1 / secondsOfRequest);
         figures.put(CPU_MICROS, (server.cpuMicros() - before) / requests / parts);
-        figures.put(REQUESTS, (double) requests * parts);
         rates.put(workload, 1 / secondsOfRequest);
         return figures;
     }

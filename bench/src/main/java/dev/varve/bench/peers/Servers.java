@@ -2,10 +2,10 @@ package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
+import dev.varve.bench.harness.VarveCluster;
 import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,7 +26,6 @@ import java.util.stream.Stream;
  */
 final class Servers implements AutoCloseable {
 
-    private static final Pattern VARVE_VOTER = Pattern.compile("\\{[^{}]*\"voter\":true[^{}]*\"reachable\":true");
     private static final Pattern ETCD_MEMBER = Pattern.compile("\"member_id\":\"([0-9]+)\"");
     private static final Pattern ETCD_LEADER = Pattern.compile("\"leader\":\"([0-9]+)\"");
 
@@ -93,28 +92,13 @@ final class Servers implements AutoCloseable {
     private String startVarveCluster(Path launcher) {
         List<String> clients = addresses();
         List<String> raft = addresses();
-        String peers = IntStream.range(0, nodes)
-                .mapToObj(node -> "n" + node + "=" + raft.get(node))
-                .collect(Collectors.joining(","));
         for (int node = 0; node < nodes; node++) {
             List<String> command = new ArrayList<>(List.of(launcher.toString(), "server"));
             command.addAll(List.of("--data", varveData(node), "--http", clients.get(node)));
-            command.addAll(List.of("--node-id", "n" + node, "--raft", raft.get(node), "--peers", peers));
-            if (node == 0) {
-                command.add("--bootstrap");
-            }
+            command.addAll(VarveCluster.options(raft, node));
             starter.start("varve-" + node, command);
         }
-        String first = "http://" + clients.getFirst();
-        starter.await(
-                "varve-0",
-                () -> starter.answers(first + "/readyz")
-                        && voters(starter.get(first + "/v1/cluster").body()) == nodes);
-        HttpResponse<String> answer = starter.get(first + "/v1/cluster");
-        String leader = answer.headers()
-                .firstValue("Varve-Leader")
-                .orElseThrow(() -> new Failure("the cluster has no leader: " + answer.body()));
-        return "http://" + leader.substring(leader.indexOf('=') + 1);
+        return "http://" + VarveCluster.awaitLeader(starter, "varve-0", clients);
     }
 
     /** Returns the URL of the leader. */
@@ -148,11 +132,6 @@ final class Servers implements AutoCloseable {
                 .filter(url -> leads(starter.post(url + "/v3/maintenance/status", "{}")))
                 .findFirst()
                 .orElseThrow(() -> new Failure("the etcd cluster has no leader"));
-    }
-
-    /** Returns how many members of a Varve cluster vote and can be reached. */
-    static long voters(String clusterPage) {
-        return VARVE_VOTER.matcher(clusterPage).results().count();
     }
 
     /** Parses the status of an etcd node. Returns whether it is the leader. */

@@ -53,11 +53,6 @@ final class Wrk implements Contender.Load {
         return parse(generate(workload, seconds), workload.operation());
     }
 
-    /** Like {@link #run}, but returns the number of answered requests. */
-    long requests(Workload workload, int seconds) {
-        return Long.parseLong(fields(generate(workload, seconds), workload.operation())[0]);
-    }
-
     private List<String> generate(Workload workload, int seconds) {
         int threads = Math.min(Programs.generatorThreads(), workload.clients());
         List<String> command = List.of(

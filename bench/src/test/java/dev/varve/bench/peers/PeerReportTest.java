@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
+import dev.varve.bench.harness.VarveCluster;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -73,8 +74,8 @@ class PeerReportTest {
                  {"id":"n2","http":"h:2","role":"follower","voter":true,"learner":false,"reachable":false,"lag":12,"trouble":null},
                  {"id":"n3","http":"h:3","role":"follower","voter":false,"learner":true,"reachable":true,"lag":12,"trouble":null}]}
                 """;
-        assertThat(Servers.voters(page)).isEqualTo(1);
-        assertThat(Servers.voters(page.replace("\"reachable\":false", "\"reachable\":true")))
+        assertThat(VarveCluster.voters(page)).isEqualTo(1);
+        assertThat(VarveCluster.voters(page.replace("\"reachable\":false", "\"reachable\":true")))
                 .isEqualTo(2);
     }
 

@@ -1,0 +1,28 @@
+package dev.varve.bench.check;
+
+/** A cost of one request, and how far it may grow. */
+enum Figure {
+    CALLS("calls", "system calls", 1.1, 0.05),
+    FSYNCS("fsyncs", "fsyncs", 1.1, 0.05),
+    WRITTEN("written", "written bytes", 1.1, 8),
+    ALLOCATED("allocated", "allocated bytes", 1.1, 8),
+    TIME("time", "processor time, µs", 1.3, 0);
+
+    /** The name in options and in JSON. */
+    final String id;
+
+    final String title;
+
+    /** The largest ratio that passes. */
+    final double limit;
+
+    /** Growth up to this amount passes at any ratio, since a count near zero has no meaningful ratio. */
+    final double slack;
+
+    Figure(String id, String title, double limit, double slack) {
+        this.id = id;
+        this.title = title;
+        this.limit = limit;
+        this.slack = slack;
+    }
+}
