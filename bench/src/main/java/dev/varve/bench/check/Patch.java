@@ -92,7 +92,7 @@ enum Patch {
                         .getfield(ClassDesc.of(className), "quorum", CD_int)
                         .ifThen(Opcode.IFEQ, majority -> majority.iconst_0().ireturn());
             case NO_COMMIT_NOTICES -> // The rest of the method must stay reachable, or the JVM rejects its debug
-                                      // tables.
+                // tables.
                 code.iconst_1().ifThen(CodeBuilder::return_);
             case EXTRA_FSYNC ->
                 code.aload(code.parameterSlot(0))
