@@ -8,6 +8,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -49,6 +53,69 @@ class ScriptClusterTest {
                         .isEqualTo("*3 $1 a $1 b $1 c");
             }
         }
+    }
+
+    @Test
+    void readersCauseNoWritesAndUsersKillTheirOwnScriptsThroughAFollower() throws Exception {
+        ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
+        RespOptions patient = new RespOptions(null, "varve", 16, Duration.ofMinutes(2), 4 << 20);
+        try (HttpCluster cluster =
+                        new HttpCluster(directory, options -> options.resp(free).respOptions(patient));
+                ExecutorService thread = Executors.newSingleThreadExecutor()) {
+            cluster.startAll();
+            String leader = cluster.leader("a");
+            String follower = leader.equals("a") ? "b" : "a";
+            try (RedisSocket admin = new RedisSocket(cluster.resp(follower));
+                    RedisSocket app = login(cluster, follower, "app", "write");
+                    RedisSocket otherOfApp = login(cluster, follower, "app", "write");
+                    RedisSocket reader = login(cluster, follower, "reader", "read")) {
+                assertThat(settled(app, "HSET", "app/h", "f", "v")).isEqualTo(":1");
+                String before = revision(cluster, leader);
+                assertThat(reader.call("EVAL", "return redis.call('hget', KEYS[1], 'f')", "1", "app/h"))
+                        .isEqualTo("$1 v");
+                for (String write : List.of("'hset', 'app/h', 'f', 2", "'set', 'app/k', 1", "'publish', 'app/c', 1")) {
+                    assertThat(reader.call("EVAL", "return redis.pcall(" + write + ")", "0"))
+                            .startsWith("-NOPERM ");
+                }
+                assertThat(readWatched(reader, () -> "")).isEqualTo("*1 :1");
+                assertThat(revision(cluster, leader)).isEqualTo(before);
+                assertThat(readWatched(reader, () -> settled(app, "HSET", "app/h", "g", "v")))
+                        .isEqualTo("*-1");
+
+                for (RedisSocket killer : List.of(otherOfApp, admin)) {
+                    Future<String> reply = thread.submit(
+                            () -> app.call("EVAL", "redis.call('del', KEYS[1]) while true do end", "1", "app/h"));
+                    do {
+                        assertThat(reader.call("SCRIPT", "KILL")).startsWith("-NOTBUSY ");
+                        assertThat(reply).isNotDone();
+                    } while (!killer.call("SCRIPT", "KILL").equals("+OK"));
+                    assertThat(reply.get()).startsWith("-ERR Script killed by user");
+                }
+                assertThat(reader.call("HLEN", "app/h")).isEqualTo(":2");
+            }
+        }
+    }
+
+    private static RedisSocket login(HttpCluster cluster, String node, String user, String right) throws IOException {
+        cluster.call(node, "PUT /v1/users/" + user, null, "{\"rights\":[{\"" + right + "\":\"app/\"}]}");
+        String answer = cluster.call(node, "POST /v1/users/" + user + "/secrets", null, "")
+                .text();
+        RedisSocket client = new RedisSocket(cluster.resp(node));
+        assertThat(client.call("AUTH", answer.replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1")))
+                .isEqualTo("+OK");
+        return client;
+    }
+
+    private static String revision(HttpCluster cluster, String node) throws IOException {
+        return cluster.call(node, "GET /v1/keys?count_only=true", null, "").header("varve-revision");
+    }
+
+    private static String readWatched(RedisSocket client, Callable<String> meanwhile) throws Exception {
+        client.call("WATCH", "app/h", "app/absent");
+        meanwhile.call();
+        client.call("MULTI");
+        client.call("HLEN", "app/h");
+        return client.call("EXEC");
     }
 
     /** Repeats a command while there is no leader. */

@@ -95,6 +95,7 @@ public final class KeyValueService {
                 outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
                 return;
             }
+            now.require(Permission.WRITE); // Even a command that changes nothing can log its name, or raise the level.
             limits.check(command);
         } catch (ServiceException e) { // Such as a secret that has just expired.
             outcome.failed(e);

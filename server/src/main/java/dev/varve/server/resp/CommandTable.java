@@ -99,7 +99,10 @@ final class CommandTable {
         plan("evalsha" + calls, ScriptCommands.eval(true, false));
         plan("eval_ro" + calls.replace("noscript", "readonly,noscript"), ScriptCommands.eval(false, true));
         plan("evalsha_ro" + calls.replace("noscript", "readonly,noscript"), ScriptCommands.eval(true, true));
-        plan("script -2 0 0 0 slow - load:3,exists:-3,flush:-2,kill:2,help:2", ScriptCommands::script);
+        add(RespCommand.of(
+                "script -2 0 0 0 slow - load:3,exists:-3,flush:-2,kill:2,help:2",
+                ScriptCommands::script,
+                ScriptCommands::scriptInTransaction));
         plan("function -2 0 0 0 slow -", ScriptCommands::function);
     }
 

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.Problem;
@@ -8,6 +9,7 @@ import dev.varve.redis.Plan;
 import dev.varve.redis.RespEncoder;
 import dev.varve.redis.Task;
 import dev.varve.service.Caller;
+import dev.varve.service.Permission;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +32,11 @@ class PipedCommand extends RespConnection.Reply {
     final Map<byte[], Long> watched;
 
     final Consistency consistency;
+
+    /**
+     * Whether the command is carried out as a read, on this node. That includes the scripts and the transactions of a
+     * user who may write nothing, because a forwarded write costs an entry in the log even if it changes nothing.
+     */
     final boolean onlyReads;
 
     /** The memory of the arguments. */
@@ -65,14 +72,39 @@ class PipedCommand extends RespConnection.Reply {
         this.connection = connection;
         this.caller = caller;
         this.task = task;
-        this.direct = direct;
-        this.submitted = direct;
+
         this.watched = watched;
-        this.consistency = connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
-        this.onlyReads = watched.isEmpty() && direct.onlyReads();
+        boolean isRead = watched.isEmpty() && direct.onlyReads();
+        this.consistency = isRead && connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
+        this.onlyReads = isRead || (!caller.has(Permission.WRITE) && !namesChanges(direct));
+        this.direct = onlyReads && !watched.isEmpty() ? ifUnchanged(direct, watched) : direct;
+        this.submitted = this.direct;
         this.sizeBytes = leaseBytes;
         this.heldBytes = leaseBytes;
         this.alone = !watched.isEmpty();
+    }
+
+    /** Returns a plan that also reads the revisions of watched keys, and replies with nil if one has changed. */
+    private static Plan ifUnchanged(Plan plan, Map<byte[], Long> watched) {
+        List<Operation> operations = new ArrayList<>(plan.operations());
+        watched.keySet().forEach(key -> operations.add(new Operation.Revision(key)));
+        List<Long> revisions = List.copyOf(watched.values());
+        int own = plan.operations().size();
+        return new Plan(operations, (results, times, out) -> {
+            if (results.stream().skip(own).map(Result::number).toList().equals(revisions)) {
+                plan.reply().write(results.subList(0, own), times, out);
+            } else {
+                out.nilArray();
+            }
+        });
+    }
+
+    /** Returns whether a plan names keys that it may change. Its sender needs the right for those in any case. */
+    private static boolean namesChanges(Plan plan) {
+        return plan.operations().stream()
+                .anyMatch(operation ->
+                        (!operation.onlyReads() && !operation.changedKeys().isEmpty())
+                                || !operation.deletedRanges().isEmpty());
     }
 
     /**

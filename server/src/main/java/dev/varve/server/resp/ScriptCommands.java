@@ -97,7 +97,7 @@ final class ScriptCommands {
         }
     }
 
-    static Plan script(RespConnection connection, Arguments arguments) {
+    static Plan scriptInTransaction(RespConnection connection, Arguments arguments) {
         return script(connection, arguments, true);
     }
 

@@ -16,6 +16,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -116,6 +119,24 @@ class ScriptCommandsTest {
                     .contains("--script-time-limit");
             assertThat(client.call("EVAL_RO", "while true do end", "0")).contains("--script-time-limit");
             assertThat(client.call("MGET", "k", "n")).isEqualTo("*2 $-1 $1 2");
+        }
+    }
+
+    @Test
+    void scriptKillEndsAReadOnlyScriptInAPipeline() throws Exception {
+        try (VarveServer server = start(Duration.ofMinutes(10), ClusterLevel.HIGHEST);
+                RedisSocket client = connect(server);
+                RedisSocket killer = connect(server);
+                ExecutorService thread = Executors.newSingleThreadExecutor()) {
+            Future<List<RedisSocket.Reply>> replies = thread.submit(
+                    () -> client.callAll(List.of(List.of("GET", "k"), List.of("EVAL_RO", "while true do end", "0"))));
+            while (!killer.call("SCRIPT", "KILL").equals("+OK")) {
+                assertThat(replies).isNotDone();
+            }
+
+            assertThat(replies.get())
+                    .extracting(RedisSocket.Reply::flat)
+                    .containsExactly("$-1", "-ERR Script killed by user with SCRIPT KILL");
         }
     }
 
