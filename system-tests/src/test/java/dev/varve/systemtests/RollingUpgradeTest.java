@@ -1,6 +1,7 @@
 package dev.varve.systemtests;
 
 import static dev.varve.systemtests.ClusterProcesses.NAMES;
+import static dev.varve.systemtests.JobQueue.served;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,6 +16,7 @@ import dev.varve.client.VarveException;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.commands.users.Secret;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -34,6 +36,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -52,7 +56,10 @@ import org.junit.jupiter.api.io.TempDir;
  * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
  * counter above the number of keys. Further clients increment one hot counter through all nodes.
  *
- * <p>In the end the nodes are upgraded again without {@code --max-level}, and the cluster takes the new level.
+ * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
+ *
+ * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
+ * and the queues begin.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -63,6 +70,7 @@ class RollingUpgradeTest {
     private static final int WRITES_PER_STAGE = 10;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
+    private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
 
     @TempDir
     private Path directory;
@@ -74,6 +82,11 @@ class RollingUpgradeTest {
 
     /** The threads of writers and watches. None may end before the test ends it. */
     private final List<Future<?>> running = new ArrayList<>();
+
+    private final List<JobQueue> queues = new ArrayList<>();
+
+    /** The highest level of the older version. */
+    private int olderLevel;
 
     private TwoVersions versions;
     private ClusterProcesses cluster;
@@ -110,6 +123,15 @@ class RollingUpgradeTest {
             cluster.node(name).launch();
         }
         awaitWhole();
+        olderLevel = level();
+    }
+
+    /** A new cluster has the highest level of its version. Nodes of 0.2.0 do not report it. */
+    private int level() {
+        try (VarveClient admin = client("n1", adminSecret)) {
+            Matcher level = LEVEL.matcher(admin.page("/v1/cluster").text());
+            return level.find() ? Integer.parseInt(level.group(1)) : ClusterLevel.TRANSACTIONS;
+        }
     }
 
     @AfterEach
@@ -140,6 +162,9 @@ class RollingUpgradeTest {
             running.addAll(counting);
             running.addAll(watches);
             running.addAll(writing);
+            if (olderLevel >= ClusterLevel.REDIS) {
+                startQueues();
+            }
             awaitWrites();
             for (String name : NAMES) {
                 restart(name, true);
@@ -148,6 +173,9 @@ class RollingUpgradeTest {
                 restart(name, false);
             }
             upgradeForGood();
+            for (JobQueue queue : queues) {
+                queue.finish();
+            }
             stopped = true;
             checkCounter(client, counting);
             for (Future<Void> each : writing) {
@@ -173,7 +201,7 @@ class RollingUpgradeTest {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
         assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
         if (upgrade) {
-            versions.upgrade(name, "--max-level=3");
+            versions.upgrade(name, "--max-level=" + olderLevel);
         } else {
             versions.downgrade(name);
         }
@@ -191,7 +219,7 @@ class RollingUpgradeTest {
             });
         }
         awaitWrites();
-        changeUsers(NAMES.get((NAMES.indexOf(name) + 1) % NAMES.size()));
+        changeUsers(next(name));
     }
 
     private void upgradeForGood() throws Exception {
@@ -201,13 +229,25 @@ class RollingUpgradeTest {
             cluster.node(name).launch();
             awaitWhole();
         }
-        try (VarveClient admin = client("n1", adminSecret)) {
-            await(
-                    "n1",
-                    "the deadlines have raised the level",
-                    () -> admin.page("/v1/cluster").text().contains("\"level\":4"));
+        await("n1", "the deadlines have their level", () -> level() >= ClusterLevel.EXPIRY);
+        if (queues.isEmpty()) {
+            startQueues();
         }
         awaitWrites();
+    }
+
+    /** Each node has the producer of one queue, and the workers and the subscriber of another. */
+    private void startQueues() throws IOException {
+        String secret = addUser("n1", "jobs", JobQueue.RIGHTS);
+        for (String name : NAMES) {
+            JobQueue queue = new JobQueue(name, secret, () -> redis(name), () -> redis(next(name)));
+            queues.add(queue);
+            running.addAll(queue.start(threads));
+        }
+    }
+
+    private static String next(String name) {
+        return NAMES.get((NAMES.indexOf(name) + 1) % NAMES.size());
     }
 
     /** Increments the hot counter through one node, by both protocols. Returns the values that it has got. */
@@ -220,8 +260,7 @@ class RollingUpgradeTest {
                     while (!stopped) {
                         values.add(client.increment(bytes(HOT), 1));
                         unanswered.incrementAndGet();
-                        values.add(Long.valueOf(
-                                RedisWriter.served(redis.call("INCR", HOT)).substring(1)));
+                        values.add(Long.valueOf(served(redis.call("INCR", HOT)).substring(1)));
                         unanswered.decrementAndGet();
                         Thread.sleep(2);
                     }
@@ -441,20 +480,15 @@ class RollingUpgradeTest {
         private static void expect(RedisConnection redis, String reply, String... command) throws IOException {
             assertThat(served(redis.call(command))).as(command[0]).isEqualTo(reply);
         }
-
-        /** Gives up the connection after the two errors that a restart can cause. */
-        private static String served(String reply) throws IOException {
-            if (reply.startsWith("-LOADING") || reply.startsWith("-UNKNOWN")) {
-                throw new IOException(reply);
-            }
-            return reply;
-        }
     }
 
     private void awaitWrites() {
         for (Writer writer : writers) {
             int before = writer.writes.get();
             await("n1", "writes of " + writer.prefix, () -> writer.writes.get() >= before + WRITES_PER_STAGE);
+        }
+        for (JobQueue queue : queues) {
+            await("n1", "jobs of " + queue, queue.progress());
         }
     }
 
