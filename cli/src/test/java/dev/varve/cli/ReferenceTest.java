@@ -111,7 +111,7 @@ class ReferenceTest {
                         .endsWith(".")));
     }
 
-    /** Scripts use what the first released version had. A line may never be taken out of the list. */
+    /** Scripts use what the released versions had. A line may never be taken out of the list. */
     @Test
     void everyReleasedOptionIsThere() throws IOException {
         Set<String> present = new TreeSet<>();

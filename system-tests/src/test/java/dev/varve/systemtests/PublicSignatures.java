@@ -19,7 +19,8 @@ import java.util.regex.Pattern;
  */
 final class PublicSignatures {
 
-    private static final Set<String> PACKAGES = Set.of("dev.varve.storage", "dev.varve.embedded", "dev.varve.client");
+    private static final Set<String> PACKAGES =
+            Set.of("dev.varve.storage", "dev.varve.embedded", "dev.varve.client", "dev.varve.backup");
 
     /** A class of a package that is not exported to programs. */
     private static final Pattern INTERNAL = Pattern.compile("dev\\.varve\\.storage\\.[a-z]");

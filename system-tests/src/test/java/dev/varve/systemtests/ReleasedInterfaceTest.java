@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.testkit.network.FreePort;
 import java.io.BufferedReader;
@@ -19,6 +20,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -32,21 +34,36 @@ import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 
 /**
  * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
  * line may never be taken out of them. A test of module {@code cli} does the same for commands and options.
  */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReleasedInterfaceTest {
+
+    /** The versions that have a folder with what they added. */
+    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0");
 
     /** A word of a Redis command; single quotes hold one with spaces. */
     private static final Pattern WORD = Pattern.compile("'([^']*)'|\\S+");
 
     private static final Pattern HEADER = Pattern.compile("([A-Za-z-]+): (.*)");
     private static final Pattern LABEL = Pattern.compile("(\\w+)=\"");
-    private static final Pattern SECRET_ID = Pattern.compile("\"id\":\"(\\w+)\",\"secret\"");
+
+    /** What later requests take from the body of an answer, by the name of the variable. */
+    private static final Map<String, Pattern> IN_BODY = Map.of(
+            "id", Pattern.compile("\"id\":\"(\\w+)\",\"secret\""),
+            "hold", Pattern.compile("\"id\":\"(\\w+)\",\"revision\""),
+            "file", Pattern.compile("\"files\":\\[\\{\"name\":\"([^\"]+)"),
+            "next", Pattern.compile("\"next\":\"([^\"]+)"));
 
     private static ServerProcess server;
     private static int redisPort;
@@ -103,9 +120,10 @@ class ReleasedInterfaceTest {
                 .isEmpty();
     }
 
-    @Test
-    void aProgramThatDependsOnTheShapeOfEveryTypeCompiles() throws IOException {
-        Path source = Files.write(directory.resolve("Shapes.java"), released("0.2.0/Shapes.java"));
+    @ParameterizedTest
+    @FieldSource("VERSIONS")
+    void aProgramThatDependsOnTheShapeOfEveryTypeCompiles(String version) throws IOException {
+        Path source = Files.write(directory.resolve("Shapes.java"), released(version + "/Shapes.java"));
         StringWriter messages = new StringWriter();
         PrintWriter out = new PrintWriter(messages);
         int exitCode = ToolProvider.findFirst("javac")
@@ -151,20 +169,36 @@ class ReleasedInterfaceTest {
     }
 
     @Test
+    @Order(1) // The first key with a deadline hides a metric for ten seconds.
     void metricsHaveTheirNamesTypesAndLabels() throws Exception {
-        assertThat(metrics(send("GET", server.url() + "/metrics").body())).containsAll(released("metrics.txt"));
+        http.send( // The metrics of backups need a report.
+                request(
+                        "PUT /v1/backup/status | {\"backup\":\"2020-01-02T02:00:00Z\",\"archive\":\"2020-01-02T10:00:00Z\"}"),
+                BodyHandlers.discarding());
+        try (VarveClient client = server.client()) {
+            server.await(
+                    "the keys with a deadline are counted",
+                    Duration.ofMillis(100),
+                    () -> client.page("/metrics").text().contains("\nvarve_keys_with_deadline "));
+        }
+        Set<String> present = metrics(send("GET", server.url() + "/metrics").body());
+        assertThat(released("metrics.txt").stream().filter(line -> !present.contains(line)))
+                .as("no longer offered")
+                .isEmpty();
     }
 
-    @Test
-    void errorsHaveTheirCodesAndStatuses() throws IOException {
+    @ParameterizedTest
+    @FieldSource("VERSIONS")
+    void errorsHaveTheirCodesAndStatuses(String version) throws IOException {
         assertThat(Stream.of(ErrorCode.values()).map(error -> error.status() + " " + error.code()))
-                .containsAll(released("0.2.0/errors.txt"));
+                .containsAll(released(version + "/errors.txt"));
     }
 
-    @Test
-    void requestsGetTheAnswersThatTheyGot() throws Exception {
+    @ParameterizedTest
+    @FieldSource("VERSIONS")
+    void requestsGetTheAnswersThatTheyGot(String version) throws Exception {
         Map<String, String> variables = new HashMap<>();
-        for (String line : released("0.2.0/http.txt")) {
+        for (String line : released(version + "/http.txt")) {
             String[] sides = line.split(" => ", -1);
             String request = sides[0];
             for (Map.Entry<String, String> variable : variables.entrySet()) {
@@ -190,7 +224,12 @@ class ReleasedInterfaceTest {
             for (String name : List.of("ETag", "Varve-Revision")) {
                 answer.headers().firstValue(name).ifPresent(value -> variables.put(name, value));
             }
-            SECRET_ID.matcher(body).results().forEach(id -> variables.put("id", id.group(1)));
+            for (Map.Entry<String, Pattern> variable : IN_BODY.entrySet()) {
+                variable.getValue()
+                        .matcher(body)
+                        .results()
+                        .forEach(found -> variables.put(variable.getKey(), found.group(1)));
+            }
         }
     }
 
@@ -210,10 +249,11 @@ class ReleasedInterfaceTest {
         return request.build();
     }
 
-    @Test
-    void redisCommandsGetTheRepliesThatTheyGot() throws IOException {
+    @ParameterizedTest
+    @FieldSource("VERSIONS")
+    void redisCommandsGetTheRepliesThatTheyGot(String version) throws IOException {
         try (RedisConnection redis = new RedisConnection(redisPort)) {
-            for (String line : released("0.2.0/redis.txt")) {
+            for (String line : released(version + "/redis.txt")) {
                 String[] sides = line.split(" => ", -1);
                 String[] words = WORD.matcher(sides[0])
                         .results()
@@ -225,7 +265,7 @@ class ReleasedInterfaceTest {
     }
 
     private static Pattern glob(String text) {
-        return Pattern.compile(Pattern.quote(text).replace("*", "\\E.*\\Q"), Pattern.DOTALL);
+        return Pattern.compile(Pattern.quote(text).replace("*", "\\E.*?\\Q"), Pattern.DOTALL);
     }
 
     private void headersMeanWhatTheyMeant(String url) throws Exception {
