@@ -50,6 +50,20 @@ final class StoreArchive {
         lists.computeIfAbsent(list, _ -> new ArrayList<>()).add(line);
     }
 
+    synchronized void clear(String list) {
+        lists.remove(list);
+    }
+
+    /** Copies all lists, as they are now, into a folder of the archive. */
+    synchronized void copyTo(String folder) {
+        Map.copyOf(lists).forEach((name, lines) -> lists.put(folder + name, List.copyOf(lines)));
+        addKeys(folder + "keys");
+    }
+
+    private void addKeys(String list) {
+        keys.forEach((key, values) -> add(list, key + " " + String.join(" ", values)));
+    }
+
     synchronized void pack(Path archive, Path directory) throws IOException {
         try (ZipOutputStream zip = new ZipOutputStream(Files.newOutputStream(archive));
                 var all = Files.walk(directory)) {
@@ -64,7 +78,7 @@ final class StoreArchive {
                 zip.write(bytes, 0, length);
                 add("sizes", directory.relativize(file) + " " + bytes.length);
             }
-            keys.forEach((key, values) -> add("keys", key + " " + String.join(" ", values)));
+            addKeys("keys");
             for (var list : lists.entrySet()) {
                 zip.putNextEntry(new ZipEntry(list.getKey()));
                 zip.write((String.join("\n", list.getValue()) + "\n").getBytes(UTF_8));

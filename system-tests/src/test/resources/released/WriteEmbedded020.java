@@ -29,21 +29,22 @@ import java.util.List;
  */
 final class WriteEmbedded020 {
 
-    private static final StoreOptions OPTIONS =
+    static final StoreOptions OPTIONS =
             StoreOptions.defaults().withSegmentBytes(1 << 20).withMemtableBytes(256 << 10);
     private static final int WRITERS = 4;
     private static final int STEPS = 120;
 
     private WriteEmbedded020() {}
 
-    static void write(Path archive) throws Exception {
+    /** @param main this class, or that of a later version */
+    static void write(Path archive, Class<?> main) throws Exception {
         Path directory = Files.createTempDirectory("varve-released");
         Process program = new ProcessBuilder(
                         ProcessHandle.current().info().command().orElseThrow(),
                         "--enable-native-access=ALL-UNNAMED",
                         "-cp",
                         System.getProperty("java.class.path"),
-                        WriteEmbedded020.class.getName(),
+                        main.getName(),
                         directory.resolve("embedded").toString())
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
@@ -146,7 +147,7 @@ final class WriteEmbedded020 {
     }
 
     /** Lists both the old and the new value of a key until the write has returned. */
-    private static void change(Store store, String key, byte[] value, Runnable write) {
+    static void change(Store store, String key, byte[] value, Runnable write) {
         print("keys", hex(key), text(store.get(bytes(key))), text(value));
         write.run();
         print("keys", hex(key), text(value));

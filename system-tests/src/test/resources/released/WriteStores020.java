@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.StringJoiner;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -40,24 +41,24 @@ import java.util.concurrent.TimeUnit;
  *            body, status, and for a remembered request Varve-Revision and the body of a successful answer
  * </pre>
  */
-final class WriteStores020 {
+class WriteStores020 {
 
     private static final int WRITERS = 4;
     private static final int STEPS = 400;
-    private static final int OVERDUE_SECONDS = 5;
+    static final int OVERDUE_SECONDS = 5;
 
-    private final String varve;
-    private final int port;
-    private final List<String> nodes;
+    final String varve;
+    final int port;
+    final List<String> nodes;
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private final StoreArchive lists = new StoreArchive();
+    final StoreArchive lists = new StoreArchive();
     private final List<Process> processes = new ArrayList<>();
-    private String admin = "";
-    private volatile boolean killed;
+    String admin = "";
+    volatile boolean killed;
 
     /** The nodes have consecutive ports: for HTTP, then for each other, then for Redis clients. */
-    private WriteStores020(String varve, int port, List<String> nodes) {
+    WriteStores020(String varve, int port, List<String> nodes) {
         this.varve = varve;
         this.port = port;
         this.nodes = nodes;
@@ -66,21 +67,16 @@ final class WriteStores020 {
     public static void main(String[] arguments) throws Exception {
         Path target = Files.createDirectories(Path.of(arguments[1]));
         int port = Integer.parseInt(arguments[2]);
-        WriteEmbedded020.write(target.resolve("embedded.zip"));
+        WriteEmbedded020.write(target.resolve("embedded.zip"), WriteEmbedded020.class);
         new WriteStores020(arguments[0], port, List.of("server")).write(target.resolve("server.zip"));
         new WriteStores020(arguments[0], port + 3, List.of("n1", "n2", "n3")).write(target.resolve("cluster.zip"));
     }
 
-    private void write(Path archive) throws Exception {
+    void write(Path archive) throws Exception {
         Path directory = Files.createTempDirectory("varve-released");
         try {
             start(directory);
-            admin = user("ann", "{\"admin\":true}", "");
-            lists.add("admin", admin);
-            expect(200, admin, "PUT", "/v1/users/anonymous", "{\"rights\":[{\"write\":\"public/\"}]}");
-            probe(401, "", "GET", "/v1/key?key=first/0/counter");
-            load("first", false);
-            flush();
+            firstPhase();
             for (Process process : processes) {
                 process.destroy();
                 process.waitFor();
@@ -90,10 +86,29 @@ final class WriteStores020 {
         } finally {
             kill();
         }
+        completeLists();
         lists.pack(archive, directory);
     }
 
-    private void start(Path directory) throws IOException, InterruptedException {
+    /** Closes the server to strangers, and writes what the tables are to have. */
+    void firstPhase() throws Exception {
+        admin = user("ann", "{\"admin\":true}", "");
+        lists.add("admin", admin);
+        expect(200, admin, "PUT", "/v1/users/anonymous", "{\"rights\":[{\"write\":\"public/\"}]}");
+        probe(401, "", "GET", "/v1/key?key=first/0/counter");
+        load("first", false);
+        flush();
+    }
+
+    /** Lets a later version write more in each phase. Returns the writers that run beside the others. */
+    List<Callable<Void>> furtherWriters(String phase, boolean last) throws Exception {
+        return List.of();
+    }
+
+    /** Lets a later version add to the lists when all writers have ended. */
+    void completeLists() throws Exception {}
+
+    void start(Path directory) throws IOException, InterruptedException {
         processes.clear();
         for (int i = 0; i < nodes.size(); i++) {
             List<String> command = new ArrayList<>(List.of(varve, "server", "--memory=40MiB", "--log-level=warn"));
@@ -118,7 +133,7 @@ final class WriteStores020 {
         }
     }
 
-    private int redisPort(int node) {
+    int redisPort(int node) {
         return port + 2 * nodes.size() + node;
     }
 
@@ -130,7 +145,7 @@ final class WriteStores020 {
         }
     }
 
-    private void kill() throws InterruptedException {
+    void kill() throws InterruptedException {
         killed = true;
         processes.forEach(Process::destroyForcibly);
         for (Process process : processes) {
@@ -139,12 +154,13 @@ final class WriteStores020 {
     }
 
     /** Creates users, and writes keys that begin with the name of the phase. */
-    private void load(String phase, boolean last) throws Exception {
+    void load(String phase, boolean last) throws Exception {
         String secret = users(phase);
         requests(phase, secret);
         Semaphore steps = new Semaphore(0);
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Future<Void>> writers = new ArrayList<>();
+            furtherWriters(phase, last).forEach(writer -> writers.add(threads.submit(writer)));
             for (int i = 0; i < WRITERS; i++) {
                 Writer writer = new Writer(phase + "/" + i + "/", secret, i % nodes.size());
                 writers.add(threads.submit(() -> writer.run(last ? Integer.MAX_VALUE : STEPS / WRITERS, steps)));
@@ -249,7 +265,7 @@ final class WriteStores020 {
     }
 
     /** Creates a secret and keys that are valid at the kill, and end soon after it. The keys end last. */
-    private void overdue() throws Exception {
+    void overdue() throws Exception {
         long start = System.nanoTime();
         probe(401, secret("ann", "?expires=" + OVERDUE_SECONDS + "s"), "GET", "/v1/whoami");
         expect(204, admin, "PUT", "/v1/key?key=overdue/revived&ttl=" + OVERDUE_SECONDS + "s", "ends");
@@ -376,13 +392,13 @@ final class WriteStores020 {
         lists.add("requests", status < 300 ? String.join("\t", request, revision, answer.body().strip()) : request);
     }
 
-    private String expect(int status, String secret, String method, String target, String body) throws Exception {
+    String expect(int status, String secret, String method, String target, String body) throws Exception {
         HttpResponse<String> answer = send(Math.floorMod(target.hashCode(), nodes.size()), secret, "", method, target, body);
         require(answer.statusCode() == status, answer + answer.body());
         return answer.body();
     }
 
-    private HttpResponse<String> send(int node, String secret, String name, String method, String target, String body)
+    HttpResponse<String> send(int node, String secret, String name, String method, String target, String body)
             throws IOException, InterruptedException {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + (port + node) + target))
                 .method(method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body));
@@ -395,7 +411,7 @@ final class WriteStores020 {
         return http.send(request.build(), BodyHandlers.ofString());
     }
 
-    private void stored(String key, String value) {
+    void stored(String key, String value) {
         lists.keys.put(hex(key), List.of(text(value)));
     }
 
@@ -407,7 +423,7 @@ final class WriteStores020 {
         return value == null ? "none" : StoreArchive.text(value.getBytes(UTF_8));
     }
 
-    private static void require(boolean condition, String message) {
+    static void require(boolean condition, String message) {
         if (!condition) {
             throw new IllegalStateException(message);
         }

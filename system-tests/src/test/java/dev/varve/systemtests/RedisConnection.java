@@ -12,7 +12,10 @@ import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
 
-/** One connection to a Redis port of this machine. It never repeats a command. Each character stands for one byte. */
+/**
+ * One connection to a Redis port of this machine. It never repeats a command. Each character stands for one byte. Has
+ * no dependencies, so that it also runs beside older classes.
+ */
 public final class RedisConnection implements AutoCloseable {
 
     private final Socket socket;
@@ -24,7 +27,7 @@ public final class RedisConnection implements AutoCloseable {
 
     RedisConnection(SocketFactory sockets, int port) throws IOException {
         socket = sockets.createSocket(InetAddress.getLoopbackAddress(), port);
-        socket.setSoTimeout((int) TimeUnit.SECONDS.toMillis(Program.PATIENCE_SECONDS));
+        socket.setSoTimeout((int) TimeUnit.MINUTES.toMillis(2));
         socket.setTcpNoDelay(true);
         in = new BufferedInputStream(socket.getInputStream());
     }

@@ -1,16 +1,21 @@
 package dev.varve.systemtests;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -51,11 +56,28 @@ record ReleasedArchive(Path directory) {
         return archive;
     }
 
+    /** By then the near deadlines have passed and the far ones have not, on whatever date the test runs. */
+    static Environment aDayAfter(Instant written) {
+        Environment system = Environment.system();
+        Duration offset = Duration.between(Instant.now(), written).plusDays(1);
+        return new Environment(
+                system.files(), system.ticker(), Clock.offset(Clock.systemUTC(), offset), system.random());
+    }
+
     /** Returns the fields of each line of a list. */
     List<String[]> list(String name, String separator) throws IOException {
         List<String> lines = Files.readAllLines(directory.resolve(name));
         assertThat(lines).as(name).isNotEmpty();
         return lines.stream().map(line -> line.split(separator, -1)).toList();
+    }
+
+    /** Changes the lists for a restored store, whose revisions have another incarnation. */
+    void expectIncarnation(long incarnation) throws IOException {
+        Path requests = directory.resolve("requests");
+        Files.writeString(
+                requests,
+                Files.readString(requests)
+                        .replaceAll("(?<=[\t\"])[0-9a-f]{9,16}(?=-\\d)", Long.toHexString(incarnation)));
     }
 
     /** Returns the keys whose deadline was near when the store was killed. */
@@ -112,6 +134,27 @@ record ReleasedArchive(Path directory) {
                     .isIn(Arrays.asList(fields).subList(1, fields.length));
         }
         assertThat(found.keySet()).as("keys that nobody wrote").isEmpty();
+    }
+
+    /** True for the servers of 0.3.0 and later, which have every Redis type. */
+    boolean hasRedisKeys() {
+        return Files.exists(directory.resolve("redis"));
+    }
+
+    /**
+     * Checks that a server has the listed Redis keys, and no others with their prefix.
+     *
+     * @param contents the {@link RedisContents} of its keys that begin with {@code types/}
+     */
+    void checkRedisKeys(Map<String, String> contents) throws IOException {
+        Map<String, String> found = new TreeMap<>(contents);
+        for (String[] fields : list("redis", " ")) {
+            String text = found.remove(fields[0]);
+            assertThat(text == null ? "none" : summary(text.getBytes(ISO_8859_1)))
+                    .as("%s: %.2000s", fields[0], text)
+                    .isIn(Arrays.asList(fields).subList(1, fields.length));
+        }
+        assertThat(found.keySet()).as("Redis keys that nobody wrote").isEmpty();
     }
 
     private static String summary(byte[] value) {

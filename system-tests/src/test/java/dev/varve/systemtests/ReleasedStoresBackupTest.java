@@ -24,18 +24,18 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Clock;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,7 +59,9 @@ class ReleasedStoresBackupTest {
         "0.1.0/server, server",
         "0.1.0/cluster, n1 n2 n3",
         "0.2.0/server, server/data",
-        "0.2.0/cluster, n1/data n2/data n3/data"
+        "0.2.0/cluster, n1/data n2/data n3/data",
+        "0.3.0/server, server/data",
+        "0.3.0/cluster, n1/data n2/data n3/data"
     })
     void aStoppedStoreIsBackedUpStaysUnchangedAndRestoresWhole(String name, String stores) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(name, directory.resolve("released"));
@@ -74,14 +76,30 @@ class ReleasedStoresBackupTest {
                 .orElseThrow();
         try (Store store = Store.open(newest.data, StoreOptions.defaults(), newest.environment)) {
             archive.checkContents(store, false);
-            if (name.startsWith("0.2.0")) {
+            if (!name.startsWith("0.1.0")) {
                 assertThat(newest.result.users()).isPositive();
                 archive.deadlines()
                         .forEach((key, deadline) -> assertThat(
-                                        store.find(HexFormat.of().parseHex(key)).deadlineMicros() != 0)
+                                        store.keyVersion(HexFormat.of().parseHex(key))
+                                                        .deadlineMicros()
+                                                != 0)
                                 .as("%s has a deadline", key)
                                 .isEqualTo(deadline != 0));
             }
+        }
+        if (archive.hasRedisKeys()) {
+            archive.expectIncarnation(newest.result.incarnation());
+            ReleasedServers.checkTwice(Objects.requireNonNull(newest.data.getParent()), archive);
+        }
+    }
+
+    @Test
+    void theStoreOfAProgramOf030IsBackedUpWithItsDataAtRest() throws Exception {
+        ReleasedArchive archive = ReleasedArchive.unpack("0.3.0/embedded", directory.resolve("released"));
+        Restored restored = backUpAndRestore(archive.directory().resolve("embedded"), directory.resolve("work"));
+        try (Store store = Store.open(restored.data, StoreOptions.defaults(), restored.environment)) {
+            archive.checkContents(store, false);
+            assertThat(store.stats().valueSegments()).isPositive();
         }
     }
 
@@ -102,24 +120,18 @@ class ReleasedStoresBackupTest {
         }
         assertThat(fingerprint(data)).isEqualTo(before);
         assertThat(scratch).isEmptyDirectory();
-        Path restored = work.resolve("restored");
+        Path restored = work.resolve("data");
         return new Restored(
                 restored, environment, Restore.run(backup.repository(), environment, restored, Moment.LATEST));
     }
 
-    /** By then the near deadlines have passed and the far ones have not, on whatever date the test runs. */
     private static Environment aDayAfterTheFounding(Path data) throws IOException {
         Environment system = Environment.system();
         FileName name =
                 Manifest.find(FileName.parseAll(system.files().list(data))).orElseThrow();
         try (StoreFile file = system.files().openForRead(data.resolve(name.toString()))) {
             long founded = Manifest.scan(file, name).state().identity().createdMicros();
-            Duration offset = Duration.between(Instant.now(), Instant.ofEpochMilli(founded / 1000));
-            return new Environment(
-                    system.files(),
-                    system.ticker(),
-                    Clock.offset(Clock.systemUTC(), offset.plusDays(1)),
-                    system.random());
+            return ReleasedArchive.aDayAfter(Instant.ofEpochMilli(founded / 1000));
         }
     }
 
