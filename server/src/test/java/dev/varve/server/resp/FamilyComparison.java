@@ -94,6 +94,9 @@ final class FamilyComparison {
         if (isBlockingPop && (mode == Mode.PLAIN || (mode == Mode.LUA && redis70))) {
             return false; // It could wait for ever, and Redis 7.0 refuses it in scripts.
         }
+        if (isBlockingPop && redis70 && words.stream().anyMatch(word -> word.matches("\\d{19}"))) {
+            return false; // In Redis 7.0 such a timeout overflows, and counts as negative.
+        }
         RedisCommand command = RedisCommands.find(words.getFirst().getBytes(ISO_8859_1));
         if (command == null || !command.accepts(words.size())) {
             return mode != Mode.MULTI; // It would discard the whole transaction.

@@ -238,7 +238,8 @@ final class RandomCommands {
         return switch (command.name()) {
             case "incrbyfloat" -> words.size() < 2 || FRACTIONS.contains(words.get(1));
             case "setrange" -> words.size() < 3 || words.get(2).length() < 8; // The limit has another name.
-            case "hello" -> !inTransaction;
+            case "hello" -> // Redis 7.0 sets the name even if a later argument is wrong.
+                !inTransaction && words.size() < 5;
             case "scan" -> // Varve knows only the cursors that it has given, and every server has its own order.
                 words.size() > 1 && words.contains("1000") && List.of("0", "x").contains(words.get(1));
             case "auth" -> !inTransaction && (words.size() == 1 || words.size() > 3);
