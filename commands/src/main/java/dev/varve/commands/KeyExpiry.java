@@ -1,7 +1,9 @@
 package dev.varve.commands;
 
 import dev.varve.storage.Durability;
+import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
 import dev.varve.storage.io.OwnedThread;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -35,6 +37,9 @@ public final class KeyExpiry implements AutoCloseable {
     /** Pause before another attempt to delete keys that were in use, or could not be read. */
     private static final long RETRY_MILLIS = 200;
 
+    /** The {@link UpcomingKeys} reach so far ahead. They are read again when a tenth of that is left. */
+    private static final long AHEAD_MICROS = 250_000;
+
     /**
      * What a leader knows of deadlines.
      *
@@ -61,6 +66,9 @@ public final class KeyExpiry implements AutoCloseable {
     /** The deadline of the rows that the thread is looking at, or {@link #NEVER}. */
     private volatile long looksAt = NEVER;
 
+    private volatile UpcomingKeys upcoming = new UpcomingKeys(0);
+    private volatile boolean started;
+
     KeyExpiry(StateReader state, WriteSequencer sequencer) {
         this.state = state;
         this.sequencer = sequencer;
@@ -69,6 +77,7 @@ public final class KeyExpiry implements AutoCloseable {
 
     /** Starts to delete keys. Called once, when the state can be read. */
     public void start() {
+        started = true;
         thread.start();
     }
 
@@ -91,6 +100,32 @@ public final class KeyExpiry implements AutoCloseable {
         return next.get() <= state.clusterMicros();
     }
 
+    /** Returns a time before which no key expires that is not deleted yet. Never blocks. */
+    long earliestMicros() {
+        return started ? Math.min(Math.min(next.get(), looksAt), next.get()) : NEVER; // As in isBehind.
+    }
+
+    /** Returns a time before which a key does not expire. Never blocks. */
+    long earliestMicros(byte[] key) {
+        return Math.max(earliestMicros(), upcoming.earliestMicros(key));
+    }
+
+    /** Returns false if these changes replace no key that has expired and is not deleted yet. Never blocks. */
+    boolean mayReplaceOverdue(WriteBatch changes) {
+        long earliest = earliestMicros();
+        long now = earliest == NEVER ? 0 : state.clusterMicros();
+        if (earliest > now || !state.hidesOverdue()) {
+            return false;
+        }
+        List<Mutation> mutations = changes.mutations();
+        for (int i = 0; i < mutations.size(); i++) {
+            if (!(mutations.get(i) instanceof Mutation.OfKey change) || upcoming.earliestMicros(change.key()) <= now) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     Stats stats() {
         long earliest = Math.min(looksAt == 0 ? NEVER : looksAt, next.get() == 0 ? NEVER : next.get());
         return new Stats(sweep.keys(), expired.get(), Math.max(0, state.clusterMicros() - earliest));
@@ -99,6 +134,7 @@ public final class KeyExpiry implements AutoCloseable {
     /** Called when the sequencer has begun to decide commands. */
     void begin() {
         leads = true;
+        upcoming = new UpcomingKeys(0); // Other leaders may have added rows.
         expect(0);
     }
 
@@ -111,6 +147,7 @@ public final class KeyExpiry implements AutoCloseable {
 
     /** Called when a write is visible. */
     void committed(Effects effects) {
+        upcoming.added(effects.earliestMicros());
         expect(effects.earliestMicros());
         if (effects.expired() > 0) {
             expired.addAndGet(effects.expired());
@@ -172,6 +209,7 @@ public final class KeyExpiry implements AutoCloseable {
         byte[] from = DeadlineRow.of(first);
         next.compareAndSet(first, NEVER);
         try {
+            lookAhead();
             boolean all = true;
             List<byte[]> due = state.noteKeys(from, now, ROWS_IN_FLIGHT);
             for (; !due.isEmpty() && leads; due = state.noteKeys(from, now, ROWS_IN_FLIGHT)) {
@@ -195,6 +233,15 @@ public final class KeyExpiry implements AutoCloseable {
             troubled = true;
             expect(first);
             return false;
+        }
+    }
+
+    private void lookAhead() {
+        long now = state.clusterMicros();
+        if (upcoming.untilMicros() < now + AHEAD_MICROS / 10) {
+            UpcomingKeys keys = new UpcomingKeys(now + AHEAD_MICROS);
+            upcoming = keys;
+            keys.read(state, earliestMicros());
         }
     }
 

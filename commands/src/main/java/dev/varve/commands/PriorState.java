@@ -12,8 +12,10 @@ import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.WriteBatch;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +41,9 @@ final class PriorState implements ReadCosts {
 
     /** A slow run reads the clock after so many steps. */
     private static final int CLOCK_STEPS = 10_000;
+
+    /** The deadline rows that are read at once. */
+    private static final int PAGE_ROWS = 1000;
 
     /** For what a stopped command waits. */
     enum Wait {
@@ -71,6 +76,9 @@ final class PriorState implements ReadCosts {
 
         /** Called when a slow run reads a key from disk, and whether that is its first one. */
         void readsDisk(PendingCommand command, boolean first);
+
+        /** Returns what deletes the keys that have expired. */
+        KeyExpiry expiry();
     }
 
     /** Ends a run. It is an error, so that operations and scripts do not catch it. */
@@ -163,6 +171,10 @@ final class PriorState implements ReadCosts {
     /** The range that the run has tried to delete although its command does not hold it, or null. */
     @Nullable
     KeyRange wantedRange;
+
+    /** The keys that the run replaces or deletes after their deadline, or null. */
+    @Nullable
+    Expiries expiries;
 
     /** The size of the values that the run keeps. */
     long readBytes;
@@ -299,6 +311,72 @@ final class PriorState implements ReadCosts {
             wantedRange = range;
             throw stop(Wait.TURN);
         }
+    }
+
+    /** Notes that the run replaces or deletes a key. */
+    void replaces(Key key) {
+        if (!key.exists && key.deadlineMicros != 0) {
+            Head collection = key.isHead ? head(key) : null;
+            expiries = expiries == null ? new Expiries(state.batchBytesMax()) : expiries;
+            expiries.add(key.key, key.deadlineMicros, collection);
+        }
+    }
+
+    /** Notes the plain changes of the run. It looks up only the keys that may have expired. */
+    void replaces(WriteBatch changes) {
+        if (changes.isEmpty() || !mayHavePassed(host.expiry().earliestMicros())) {
+            return;
+        }
+        for (Mutation mutation : changes.mutations()) {
+            switch (mutation) {
+                case Mutation.DeleteRange delete -> replaces(delete.range());
+                case Mutation.OfKey change -> {
+                    if (mayHavePassed(host.expiry().earliestMicros(change.key()))) {
+                        replacesUnread(change.key());
+                    }
+                }
+            }
+        }
+    }
+
+    /** Notes that the run deletes a range. Of a long backlog, it looks at as many rows as fit into one write. */
+    void replaces(KeyRange range) {
+        long earliest = host.expiry().earliestMicros();
+        if (!mayHavePassed(earliest)) {
+            return;
+        }
+        needThread();
+        byte[] from = DeadlineRow.of(earliest);
+        byte[] to = DeadlineRow.of(nowMicros() + 1);
+        for (long bytes = 0; bytes < state.batchBytesMax(); ) {
+            List<byte[]> rows = state.noteKeys(from, to, PAGE_ROWS);
+            for (byte[] row : rows) {
+                bytes += USED_KEY_BYTES + row.length;
+                byte[] key = DeadlineRow.key(row);
+                if (range.contains(key)) {
+                    replacesUnread(key);
+                }
+            }
+            if (rows.size() < PAGE_ROWS) {
+                return;
+            }
+            from = DeadlineRow.after(rows.getLast());
+        }
+    }
+
+    private void replacesUnread(byte[] name) {
+        Key key = new Key(name);
+        try {
+            read(key, Need.VERSION);
+            replaces(key);
+        } catch (StoreException e) {
+            // A client must be able to replace a key that cannot be read.
+        }
+    }
+
+    /** Returns whether a deadline has passed of which only a lower bound is known. */
+    private boolean mayHavePassed(long earliestMicros) {
+        return earliestMicros != Long.MAX_VALUE && earliestMicros <= nowMicros() && state.hidesOverdue();
     }
 
     /** Returns whether a committed key that a scan has met has expired. The command need not own the key. */

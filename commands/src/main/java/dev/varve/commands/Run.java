@@ -73,6 +73,7 @@ final class Run {
     void run() {
         try {
             if (isNew() && conditionsHold()) {
+                prior.replaces(command.changes());
                 if (command.operations().isEmpty()) {
                     encodeChanges();
                 } else {

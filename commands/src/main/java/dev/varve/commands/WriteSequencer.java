@@ -9,6 +9,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -380,7 +381,7 @@ public final class WriteSequencer {
         }
         Effects plain =
                 pending.note == null && pending.command.conditions().isEmpty() ? pending.encodedFor(proposer) : null;
-        if (plain != null) {
+        if (plain != null && !expiry.mayReplaceOverdue(plain.changes())) {
             propose(pending, plain);
         } else if (pending.runs >= RUNS_MAX) {
             isRefused(
@@ -430,7 +431,7 @@ public final class WriteSequencer {
             PendingCommand basis = PendingCommand.later(prior.basis, prior.passedMicros > 0 ? timeWrite : null);
             outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
             waiting.dequeue(pending);
-        } else if (hasRoom(pending, effects)) {
+        } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {
             propose(pending, effects);
         }
     }
@@ -468,25 +469,64 @@ public final class WriteSequencer {
     /** Proposes that the deadlines up to a time have passed. Returns why that is not possible, or null. */
     @GuardedBy("lock")
     private @Nullable StoreException logTime(long micros) {
-        PendingCommand write = new PendingCommand(
+        PendingCommand write = systemWrite();
+        StoreException refusal = proposeSystem(write, new ExpiryTime(micros), new Expiries.Part());
+        if (refusal == null) {
+            passedMicros = micros;
+            timeWrite = write;
+        }
+        return refusal;
+    }
+
+    /** Proposes that keys have expired. Returns why that is not possible, or null. */
+    @GuardedBy("lock")
+    private @Nullable StoreException logExpiries(@Nullable Expiries expiries) {
+        if (expiries == null) {
+            return null;
+        }
+        for (Expiries.Part part : expiries.parts()) {
+            StoreException refusal = proposeSystem(systemWrite(), part.keys()::addTo, part);
+            if (refusal != null) {
+                return refusal;
+            }
+        }
+        return null;
+    }
+
+    private PendingCommand systemWrite() {
+        return new PendingCommand(
                 this, state, new Write().command(Sender.SYSTEM), null, Durability.MAJORITY, outcome -> {}, false);
-        WriteBatch nothing = write.command.changes();
+    }
+
+    /** Proposes frames that let some keys expire, or none. Returns why that is not possible, or null. */
+    @GuardedBy("lock")
+    private @Nullable StoreException proposeSystem(PendingCommand write, SystemRows frames, Expiries.Part expired) {
+        WriteBatch rows = new WriteBatch();
+        expired.rows().addTo(rows);
         PreparedWrite prepared;
         try {
-            prepared = write.prepare(proposer, nothing, new ExpiryTime(micros));
+            prepared = write.prepare(proposer, rows, frames);
         } catch (StoreException e) {
             return e;
         }
         if (!admission.enter(0)) {
             return admission.overloaded();
         }
-        propose(write, new Effects(nothing, null, proposer, prepared, null));
-        if (!write.inOverlay && write.failure != null) {
-            return write.failure;
-        }
-        passedMicros = micros;
-        timeWrite = write;
-        return null;
+        WriteBatch deletes = new WriteBatch();
+        expired.keys().addTo(deletes);
+        propose(
+                write,
+                new Effects(
+                        deletes,
+                        Map.of(),
+                        null,
+                        proposer,
+                        prepared,
+                        List.of(),
+                        null,
+                        Long.MAX_VALUE,
+                        expired.keys().expired()));
+        return write.inOverlay ? null : write.failure;
     }
 
     /** Checks the sender's rights again. Returns false if the command waits for a change of users, or was refused. */
@@ -664,6 +704,12 @@ public final class WriteSequencer {
     }
 
     private final class Host implements PriorState.Host {
+
+        @Override
+        public KeyExpiry expiry() {
+            return expiry;
+        }
+
         @Override
         public boolean use(PendingCommand command, HeldKey key, boolean slow) {
             lock.lock(); // A quick run has it already.

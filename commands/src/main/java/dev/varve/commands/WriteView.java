@@ -204,12 +204,12 @@ final class WriteView extends LimitedView {
             before = new Change(false, 0, null);
         } else {
             PriorState.Key found = prior.key(name.key, Need.HEAD);
-            if (found.isHead && former == null) {
+            if (found.exists && found.isHead && former == null) {
                 deadRows().add(name.key, prior.head(found));
             }
-            // Deleting an overdue collection deletes its head too, which must not outlive its rows.
-            before = new Change(found.exists || found.isHead, found.deadlineMicros, null);
+            prior.replaces(found); // An overdue key expires first, with all its rows.
             present = found.exists ? found.deadlineMicros : 0;
+            before = new Change(found.exists, present, null);
         }
         if (former != null) {
             discard(former);
@@ -271,6 +271,7 @@ final class WriteView extends LimitedView {
             throw refusal;
         }
         prior.requireRange(range);
+        prior.replaces(range);
         prior.spend(1 + changes.size() + deletedRanges.size(), 0);
         changes.entrySet().removeIf(change -> {
             boolean isDeleted = range.contains(change.getKey().key);

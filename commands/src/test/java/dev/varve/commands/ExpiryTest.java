@@ -139,6 +139,40 @@ final class ExpiryTest {
     }
 
     @Test
+    void anOverdueKeyExpiresBeforeAnOperationReplacesIt() {
+        submit(expiring(A, 50));
+        finish(expiring(B, 500));
+        log.timeMicros = 50;
+
+        finish(Commands.transact(new Operation.Copy(B, A, true, true)));
+
+        assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(50L);
+        assertThat(sequencer.stats().expiry().expired()).isEqualTo(1);
+        assertThat(rows()).containsExactly(DeadlineRow.of(500, A));
+    }
+
+    @Test
+    void anOverdueKeyExpiresBeforeAPlainWriteReplacesIt() {
+        sequencer.expiry().start();
+        sequencer.expiry().close(); // The thread would delete the key first.
+        List<Command> writes = List.of(
+                Commands.put(A, ONE),
+                Commands.write(new WriteBatch().delete(A)),
+                Commands.write(new WriteBatch().deleteRange(KeyRange.prefix(A))));
+        for (Command write : writes) {
+            finish(expiring(A, 50));
+            log.timeMicros += 50;
+            finish(Commands.put(B, ONE));
+            assertThat(rows()).hasSize(1);
+
+            finish(write);
+
+            assertThat(rows()).isEmpty();
+        }
+        assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(50L, 100L, 150L);
+    }
+
+    @Test
     void belowItsLevelAKeyExistsUntilItIsDeleted() {
         log.hidesOverdue = false;
         finish(expiring(A, 50));

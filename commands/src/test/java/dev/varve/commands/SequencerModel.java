@@ -18,6 +18,7 @@ import dev.varve.storage.StoreOptions;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -136,9 +137,19 @@ final class SequencerModel {
             if (!explained.contains((long) revision)) {
                 assertThat(after.keys)
                         .as("revision %d belongs to no command", revision)
-                        .isEqualTo(before.keys);
+                        .isEqualTo(withoutExpired(before, revision));
             }
         }
+    }
+
+    /** The sequencer lets overdue keys expire in a write of its own, before a command replaces them. */
+    private Map<Byte, Stored> withoutExpired(State before, long revision) {
+        Map<Byte, Stored> keys = new HashMap<>(before.keys);
+        ended.stream().filter(end -> end.revision() == revision).forEach(end -> {
+            assertThat(keys.remove(end.key()[0])).extracting(Stored::deadline).isEqualTo(end.deadlineMicros());
+            assertThat(end.deadlineMicros()).isPositive().isLessThanOrEqualTo(before.passedMicros);
+        });
+        return keys;
     }
 
     private static boolean isComputed(StoreException failure) {
@@ -349,14 +360,11 @@ final class SequencerModel {
             keys.put(key[0], new Stored(text(value), revision, deadlineMicros));
         }
 
-        /** Deleting a string that has expired writes nothing, so expiry still finds it. */
+        /** Deleting a key that has expired writes nothing, so expiry still finds it. */
         @Override
         public void delete(byte[] key) {
             Stored before = original.get(key[0]);
-            if (before != null
-                    && before.type == KeyType.STRING
-                    && before.deadline != 0
-                    && before.deadline <= state.passedMicros) {
+            if (before != null && before.deadline != 0 && before.deadline <= state.passedMicros) {
                 keys.put(key[0], before);
             } else {
                 keys.remove(key[0]);
