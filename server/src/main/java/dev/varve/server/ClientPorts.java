@@ -1,7 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.findings.Findings;
@@ -150,7 +148,7 @@ final class ClientPorts {
                 pool,
                 audit,
                 admin.questions(),
-                waitingMemory(),
+                new WaitingMemory(loops.network().memory().large()),
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
         admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
@@ -180,15 +178,6 @@ final class ClientPorts {
         if (first != null) {
             new FirstUser(first, served, present.users(), loops, environment.ticker()).create();
         }
-    }
-
-    /** Clients that wait get a third of the memory for large requests, so that they cannot stop the others. */
-    private WaitingMemory waitingMemory() {
-        FairBudget budget = loops.network().memory().large();
-        return new WaitingMemory(
-                budget.capacity() / 3,
-                bytes -> RequestMemory.tryGrow(budget, Tenant.SYSTEM, bytes),
-                bytes -> budget.release(Tenant.SYSTEM, bytes));
     }
 
     private List<Gauge> gauges(Watches watches, Waits waits, List<Gauge> more) {

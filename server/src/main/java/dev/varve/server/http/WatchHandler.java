@@ -372,6 +372,9 @@ final class WatchHandler implements Watcher {
             connection.abort();
             return;
         }
+        if (known.kind() == ServiceException.Kind.UNAUTHENTICATED) {
+            connection.takeNoMore();
+        }
         switch (known.kind()) {
             case COMPACTED -> end("compacted", token(known.oldest()));
             case NOT_ALLOWED, UNAUTHENTICATED -> end("not-allowed", null);

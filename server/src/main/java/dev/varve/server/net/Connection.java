@@ -53,6 +53,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     private final ConnectionTimeouts timeouts;
     private final ClientWaits waits;
     private final RequestRecorder recorder;
+    private final OutputMeter output;
 
     /** Requests that are not answered yet, oldest first. */
     private final Deque<PendingAnswer> unanswered = new ArrayDeque<>(2);
@@ -70,6 +71,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     private boolean inReadBurst;
     private boolean unflushed;
+    private boolean awaitsRoom;
     private boolean answeredMark;
     private boolean served;
     private boolean noMoreRequests;
@@ -81,7 +83,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      *
      * @param refusal the only answer that the client gets if there are too many connections; otherwise null
      */
-    @SuppressWarnings("this-escape") // The recorder only keeps the reference.
+    @SuppressWarnings("this-escape") // The recorder and the meter only keep the reference.
     protected Connection(Protocol protocol, EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
         this.protocol = protocol;
         this.loop = loop;
@@ -90,6 +92,8 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         this.timeouts = new ConnectionTimeouts(loop.network().timeouts(), loop.now());
         this.waits = new ClientWaits(loop.network().ticker(), loop.now(), loop.eventLoop());
         this.recorder = new RequestRecorder(this, loop.traffic(), waits);
+        this.output = new OutputMeter(this, loop.network().unsent());
+        channel.pipeline().addFirst(output);
     }
 
     // ---- Implemented by each protocol ----
@@ -292,7 +296,31 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
                 && unanswered.size() < unansweredMax()
                 && unansweredBytes < PIPELINE_BYTES_MAX
                 && hasRoomForAnswers()
+                && hasRoomForOutput()
                 && !loop.network().draining();
+    }
+
+    private boolean hasRoomForOutput() {
+        UnsentMemory unsent = loop.network().unsent();
+        boolean room = !unsent.isFull() || unsent.hasRoom(tenant());
+        awaitsRoom |= !room;
+        return room;
+    }
+
+    /** Counts messages that the protocol has not written yet as unsent, in place of an earlier amount. */
+    public final void holdOutput(long bytes) {
+        output.hold(bytes);
+    }
+
+    /** Frees the memory of what has been sent, and continues if a request has waited for such memory. */
+    final void checkOutput() {
+        output.measure();
+        if (awaitsRoom) {
+            awaitsRoom = false;
+            if (hasRoomForOutput()) {
+                intake().advance();
+            }
+        }
     }
 
     /** True if the client uses TLS. */
@@ -454,6 +482,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     public void channelWritabilityChanged(ChannelHandlerContext context) {
         recorder.writabilityChanged(channel.isWritable());
         if (channel.isWritable()) {
+            output.measure();
             writable();
             intake().advance();
         }
@@ -559,6 +588,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         loop.closed(this);
+        output.measure();
         guard(() -> recorder.closed(answerBytes));
         abandonWork();
         unanswered.clear();

@@ -7,7 +7,9 @@ import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -27,8 +29,8 @@ import org.slf4j.LoggerFactory;
  * <p>One timer checks the timeouts of all connections, {@value #TICKS_PER_SECOND} times a second. That takes some
  * nanoseconds for each connection. A timer for each request would cost more than the request itself.
  *
- * <p>Thread safety: {@link #completed}, {@link #later} and {@link #beforeAnswers} may be called from any thread, all
- * other methods only on the event loop.
+ * <p>Thread safety: {@link #completed}, {@link #later}, {@link #evict} and {@link #beforeAnswers} may be called from
+ * any thread, all other methods only on the event loop.
  */
 public final class EventLoopContext {
 
@@ -42,6 +44,7 @@ public final class EventLoopContext {
     private final LoopMetrics metrics = new LoopMetrics();
     private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
+    private final Queue<Connection> evicted = new ConcurrentLinkedQueue<>();
     private final List<Runnable> refreshers = new CopyOnWriteArrayList<>();
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
     private volatile @Nullable Future<?> ticks;
@@ -113,6 +116,17 @@ public final class EventLoopContext {
         connections.remove(connection);
     }
 
+    /** Queues a connection whose memory is needed. A task would come too late on a loop that is busy making output. */
+    void evict(Connection connection) {
+        evicted.add(connection);
+    }
+
+    void closeEvicted() {
+        for (Connection connection = evicted.poll(); connection != null; connection = evicted.poll()) {
+            connection.abort();
+        }
+    }
+
     /** Queues an answer that has its result. Called once for each answer. */
     void completed(PendingAnswer answer) {
         PendingAnswer previous;
@@ -170,6 +184,7 @@ public final class EventLoopContext {
     private void tick() {
         refresh();
         try {
+            closeEvicted();
             traffic.tick();
             if (!connections.isEmpty()) {
                 long now = now();
@@ -177,9 +192,11 @@ public final class EventLoopContext {
                 for (Connection connection : List.copyOf(connections)) {
                     connection.guard(() -> {
                         connection.timeouts().check(connection, now);
+                        connection.checkOutput();
                         connection.tick(now);
                     });
                 }
+                network.unsent().relieve(now);
             }
         } catch (RuntimeException | Error e) { // An exception would cancel the timer.
             logger.error("Cannot check the timeouts; retrying in a moment", e);

@@ -15,6 +15,7 @@ public final class NetworkContext {
 
     private final Timeouts timeouts;
     private final RequestMemory memory;
+    private final UnsentMemory unsent;
     private final int connectionsMax;
     private final LongSupplier ticker;
     private final AnonymousClients anonymousClients;
@@ -37,6 +38,7 @@ public final class NetworkContext {
             Timeouts timeouts, RequestMemory memory, int connectionsMax, LongSupplier ticker, InstantSource wallClock) {
         this.timeouts = timeouts;
         this.memory = memory;
+        this.unsent = new UnsentMemory(memory.capacityBytes());
         this.connectionsMax = connectionsMax;
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
@@ -51,6 +53,15 @@ public final class NetworkContext {
     /** The memory for requests and large answers. */
     public RequestMemory memory() {
         return memory;
+    }
+
+    UnsentMemory unsent() {
+        return unsent;
+    }
+
+    /** Returns whether there is memory for more output to a tenant's clients. */
+    public boolean hasRoomForOutput(Tenant tenant) {
+        return unsent.hasRoom(tenant);
     }
 
     int connectionsMax() {
@@ -91,6 +102,14 @@ public final class NetworkContext {
                         "varve_request_memory_limit_bytes",
                         "Bound of the memory held by requests and large answers.",
                         memory::capacityBytes),
+                new Gauge(
+                        "varve_unsent_bytes",
+                        "Memory of answers and messages that clients have not read yet.",
+                        unsent::usedBytes),
+                new Gauge(
+                        "varve_unsent_limit_bytes",
+                        "Memory of unread answers and messages at which slow clients are closed.",
+                        unsent::capacityBytes),
                 new Gauge(
                         "varve_requests_waiting_for_memory",
                         "Requests that wait for memory, either unread in their sockets or before they read a large"

@@ -32,6 +32,10 @@ final class BlockedClient implements Waiter {
 
     private Waiters.@Nullable Wait wait;
     private @Nullable Future<?> timer;
+
+    /** The user whose rights were last compared with the keys. */
+    private @Nullable Caller checked;
+
     private boolean trying;
     private boolean ended;
 
@@ -66,8 +70,7 @@ final class BlockedClient implements Waiter {
             if (connection.loop().network().draining()) {
                 throw stopping();
             }
-            String user = connection.login().caller().name();
-            wait = connection.server().services().waits().waiters().add(user, demand, this);
+            wait = connection.server().services().waits().waiters().add(connection.tenant(), demand, this);
         } catch (CommandException e) {
             reply(out -> out.error(e.reply()));
             return;
@@ -100,6 +103,7 @@ final class BlockedClient implements Waiter {
         for (int index : command.keys().indexes(arguments)) {
             caller.require(permission, arguments.key(index));
         }
+        checked = caller;
     }
 
     private void expire() {
@@ -176,8 +180,27 @@ final class BlockedClient implements Waiter {
 
     /** Called some times a second. */
     void tick() {
-        if (!hangsUp() && connection.backlog().isInTheWay()) {
+        if (hangsUp()) {
+            return;
+        }
+        if (connection.backlog().isInTheWay()) {
             interrupt(() -> reply(out -> out.error(RespServer.noMemory("the commands behind this one"))));
+        } else if (checked == null || !checked.isCurrent()) {
+            checkRights();
+        }
+    }
+
+    /** Ends the wait if the user has lost a right, and the connection too if the secret is not valid any more. */
+    private void checkRights() {
+        try {
+            requireRights();
+        } catch (ServiceException e) {
+            if (e.kind() == ServiceException.Kind.UNAUTHENTICATED) {
+                connection.takeNoMore();
+            }
+            if (e.kind() != ServiceException.Kind.NOT_READY) {
+                interrupt(() -> fail(e));
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.varve.server.resp;
 
-import dev.varve.server.net.MemoryShare;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.waits.Channels;
@@ -23,10 +23,7 @@ final class SubscribedClient implements Subscriber {
     private static final Logger logger = LoggerFactory.getLogger(SubscribedClient.class);
 
     /** A client that has so many unsent bytes when a message arrives is disconnected. */
-    private static final long BEHIND_BYTES_MAX = 8 << 20;
-
-    /** So many unsent bytes need no memory of the budget, as on every connection. */
-    private static final long FREE_BYTES = 128 << 10;
+    private static final long BEHIND_BYTES_MAX = 32 << 20;
 
     private static final int PUSH_BYTES = 64;
 
@@ -34,7 +31,6 @@ final class SubscribedClient implements Subscriber {
 
     private final RespConnection connection;
     private final Channels.Subscriptions subscriptions;
-    private final MemoryShare share;
     private final Map<SubscriptionKind, Integer> counts = new EnumMap<>(SubscriptionKind.class);
 
     /** Messages that wait for the reply to a write. A client that publishes to itself gets that reply first. */
@@ -46,12 +42,15 @@ final class SubscribedClient implements Subscriber {
     /** The user whose rights were last compared with the subscriptions. */
     private @Nullable Caller checked;
 
+    /** The tenant of the connection, for other threads. */
+    private volatile Tenant tenant;
+
     private boolean closed;
 
     SubscribedClient(RespConnection connection) {
         this.connection = connection;
         this.subscriptions = connection.server().services().waits().channels().open(this);
-        this.share = new MemoryShare(connection);
+        this.tenant = connection.tenant();
     }
 
     /** The number of subscriptions of a kind. */
@@ -70,8 +69,11 @@ final class SubscribedClient implements Subscriber {
         Caller caller = connection.login().caller();
         names.forEach(name -> Channels.requireRight(caller, kind, name));
         Confirmations then = new Confirmations(request, kind, caller);
-        String user = caller.name();
-        connection.reader().whenFirst(() -> subscriptions.add(user, kind, names, connection.requestNanos(), then));
+        tenant = caller.tenant();
+        connection
+                .reader()
+                .whenFirst(() -> subscriptions.add(
+                        caller.name(), caller.tenant(), kind, names, connection.requestNanos(), then));
     }
 
     /** Unsubscribes, when all earlier commands are answered. */
@@ -132,6 +134,11 @@ final class SubscribedClient implements Subscriber {
     }
 
     @Override
+    public boolean hasRoom() {
+        return connection.loop().network().hasRoomForOutput(tenant);
+    }
+
+    @Override
     public void receive(byte @Nullable [] pattern, Message message) {
         step(() -> {
             Caller caller = caller();
@@ -142,9 +149,9 @@ final class SubscribedClient implements Subscriber {
                     + (pattern == null ? 0 : pattern.length)
                     + message.channel().length
                     + message.payload().length;
-            if (hasRoom(bytes)) {
+            if (keepsUp()) {
                 held.add(new Push(bytes, out -> write(out, pattern, message)));
-                heldBytes += bytes;
+                setHeldBytes(heldBytes + bytes);
                 if (connection.allAnswered()) {
                     sendHeld();
                 }
@@ -162,26 +169,20 @@ final class SubscribedClient implements Subscriber {
         out.bulk(message.payload());
     }
 
-    /** Reserves memory for a message. Disconnects the client and returns false if it is too far behind. */
-    private boolean hasRoom(int bytes) {
-        if (behindBytes() + bytes > FREE_BYTES && connection.channel().isWritable()) {
-            connection.flush(); // The socket may take all.
-        }
-        long behind = behindBytes();
+    /** Disconnects the client and returns false if it is too far behind. */
+    private boolean keepsUp() {
+        long behind = connection.unsentBytes() + heldBytes;
         if (behind >= BEHIND_BYTES_MAX) {
             disconnect("it is " + behind + " bytes behind, the limit is " + BEHIND_BYTES_MAX);
-        } else if (!share.tryHold(behind + bytes - FREE_BYTES, true)) {
-            disconnect("the server has too little free memory for its messages (--memory)");
         }
         return !closed;
     }
 
-    private long behindBytes() {
-        return connection.unsentBytes() + heldBytes;
-    }
-
     /** Called after each reply. Sends the held messages once the commands that may have published them are done. */
     void replied() {
+        if (hasSubscriptions() && !tenant.equals(connection.tenant())) {
+            var _ = caller(); // The client has logged in as another user, whose messages it must get from now on.
+        }
         if (!held.isEmpty() && (connection.allAnswered() || ++repliesSinceHeld >= connection.unansweredMax())) {
             sendHeld();
         }
@@ -191,15 +192,17 @@ final class SubscribedClient implements Subscriber {
         repliesSinceHeld = 0;
         held.forEach(push -> connection.push(push.bytes, push.encoder));
         held.clear();
-        heldBytes = 0;
+        setHeldBytes(0);
+    }
+
+    private void setHeldBytes(long bytes) {
+        heldBytes = bytes;
+        connection.holdOutput(bytes);
     }
 
     @Override
     public void flush() {
-        step(() -> {
-            connection.flush();
-            share.reduce(behindBytes() - FREE_BYTES);
-        });
+        step(connection::flush);
     }
 
     /** Returns the user with the present rights. Disconnects the client and returns null if the user is gone. */
@@ -208,6 +211,7 @@ final class SubscribedClient implements Subscriber {
             Caller caller = connection.login().caller();
             if (!caller.equals(checked)) {
                 checked = caller;
+                tenant = caller.tenant();
                 subscriptions.check(caller);
             }
             return caller;
@@ -219,10 +223,7 @@ final class SubscribedClient implements Subscriber {
 
     /** Called some times a second. */
     void tick(long now) {
-        share.reduce(behindBytes() - FREE_BYTES);
-        if (share.isWanted() && connection.stalledNanos(now) > Backlog.STUCK_NANOS) {
-            disconnect("it reads nothing while other clients wait for its memory (--memory)");
-        } else if (hasSubscriptions()) {
+        if (hasSubscriptions()) {
             var _ = caller();
         }
     }
@@ -246,8 +247,7 @@ final class SubscribedClient implements Subscriber {
         closed = true;
         counts.clear();
         held.clear();
-        heldBytes = 0;
-        share.reduce(0);
+        setHeldBytes(0);
         subscriptions.close();
     }
 

@@ -235,6 +235,17 @@ class BlockingTest extends WaitingFixture {
     }
 
     @Test
+    void aBlockedClientWhoseSecretIsRevokedIsClosed() throws Exception {
+        RedisSocket worker = connectAs("leaving", "{'write':'app/'}");
+        block(worker, "BLPOP app/k 0");
+
+        http("DELETE", "/v1/users/leaving", "");
+
+        assertThat(next(worker)).startsWith("-NOAUTH");
+        assertThatThrownBy(() -> call(worker, "PING")).isInstanceOf(IOException.class);
+    }
+
+    @Test
     void waitersHaveALimitForTheirMemory() throws Exception {
         String keys =
                 String.join(" ", IntStream.range(0, 4000).mapToObj(i -> "k" + i).toList());

@@ -230,6 +230,55 @@ class ChannelsTest extends WaitingFixture {
     }
 
     @Test
+    void aSubscriberMayPauseDuringABurst() throws Exception {
+        RedisSocket paused = subscribe(connect(), "SUBSCRIBE a");
+        RedisSocket quick = subscribe(connect(), "SUBSCRIBE a");
+        String message = "x".repeat(900_000);
+        for (int i = 0; i < 25; i++) {
+            other.call("PUBLISH", "a", message);
+            quick.reply();
+        }
+
+        assertThat(unsentBytes()).isGreaterThan(8 << 20);
+        for (int i = 0; i < 25; i++) {
+            assertThat(paused.reply().length()).isGreaterThan(message.length());
+        }
+    }
+
+    @Test
+    void aFullBudgetClosesTheSlowSubscribersOfTheHeaviestUser() throws Exception {
+        String message = "x".repeat(1 << 20);
+        RedisSocket paused = subscribe(connectAs("modest", "{'read':'b'}"), "SUBSCRIBE b");
+        for (int i = 0; i < 6; i++) {
+            other.call("PUBLISH", "b", message);
+        }
+        RedisSocket quick = subscribe(connectAs("greedy", "{'read':'a'}"), "SUBSCRIBE a");
+        String secret =
+                http("POST", "/v1/users/greedy/secrets", "").replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+        List<RedisSocket> slow = new ArrayList<>();
+        for (int i = 0; i < 12; i++) {
+            slow.add(connect());
+            slow.getLast().call("AUTH", secret);
+            subscribe(slow.getLast(), "SUBSCRIBE a");
+        }
+
+        for (int i = 0; i < 12; i++) {
+            other.call("PUBLISH", "a", message);
+            assertThat(quick.reply().length()).isGreaterThan(message.length());
+            assertThat(unsentBytes()).isLessThan(40 << 20);
+        }
+
+        assertThat(Long.parseLong(other.call("PUBLISH", "a", "1").substring(1))).isLessThan(slow.size());
+        for (int i = 0; i < 6; i++) {
+            assertThat(paused.reply().length()).isGreaterThan(message.length());
+        }
+    }
+
+    private double unsentBytes() throws Exception {
+        return Double.parseDouble(http("GET", "/metrics", "").replaceAll("(?s).*\nvarve_unsent_bytes (\\S+).*", "$1"));
+    }
+
+    @Test
     void namesPatternsAndSubscriptionsHaveLimits() throws Exception {
         String tooLong = "c".repeat(4097);
         assertThat(call(other, "PUBLISH " + tooLong + " 1")).contains("the limit is 4096");

@@ -71,8 +71,12 @@ abstract class WaitingFixture {
             client.close();
         }
         opened.clear();
-        for (String name :
-                List.of("redis_blocked_clients", "redis_subscribers", "redis_waiting_bytes", "request_memory_bytes")) {
+        for (String name : List.of(
+                "redis_blocked_clients",
+                "redis_subscribers",
+                "redis_waiting_bytes",
+                "request_memory_bytes",
+                "unsent_bytes")) {
             awaitMetric("varve_" + name, 0);
         }
     }

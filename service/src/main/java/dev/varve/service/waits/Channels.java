@@ -1,23 +1,23 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.Audience;
-import dev.varve.redis.Database;
-import dev.varve.redis.Publishing;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.waits.Topics.Topic;
-import dev.varve.storage.KeyRange;
-import java.util.ArrayList;
+import dev.varve.storage.WriteVisitor;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.function.Supplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,16 +31,24 @@ public final class Channels implements AutoCloseable {
 
     private static final int CONFIRMATION_BYTES = 48;
 
+    /** The most that the different patterns of one feed may weigh. As much again is kept for feeds with few. */
+    private static final int WEIGHT_MAX = 32 << 10;
+
     private final WaitingMemory memory;
-    private final int databases;
     private final LogFollower follower;
-    private final Deliveries deliveries;
     private final Topics topics;
+    private final Feeds feeds;
+
+    /** The weights of the patterns. They bound the time that {@code PUBLISH} takes to count its receivers. */
+    private final FairBudget weights = new FairBudget(WEIGHT_MAX, WEIGHT_MAX);
 
     /** The clients that have a subscription. Belongs to the follower's thread. */
     private final Set<Subscriptions> clients = new LinkedHashSet<>();
 
     private volatile int clientCount;
+
+    /** A subscription, with the user who has added it, and the tenant who is charged for its memory. */
+    private record Subscription(Topic topic, String user, Tenant tenant) {}
 
     /** Receives the outcome of a change of subscriptions, on the subscriber's thread and in order with its messages. */
     public interface Confirmations {
@@ -63,10 +71,9 @@ public final class Channels implements AutoCloseable {
     /** @param databases the number of Redis databases, by which notifications name keys */
     public Channels(ServedStore served, WaitingMemory memory, int databases) {
         this.memory = memory;
-        this.databases = databases;
         this.topics = new Topics(name -> served.users().known().named(name));
         this.follower = new LogFollower("varve-channels", served, new Published());
-        this.deliveries = new Deliveries(follower::pause);
+        this.feeds = new Feeds(topics, databases, follower, this::disconnect);
     }
 
     /** Returns the empty subscriptions of a client, which must close them. */
@@ -78,13 +85,13 @@ public final class Channels implements AutoCloseable {
     public void announce(byte[] channel, byte[] payload) {
         if (clientCount > 0) {
             Message message = Message.announcement(channel, payload);
-            follower.execute(() -> topics.forEachMatch(channel, false, topic -> deliver(topic, message)));
+            follower.execute(() -> feeds.announce(message));
         }
     }
 
     /** Counts subscriptions for {@code PUBLISH}. */
     public Audience audience() {
-        return topics;
+        return feeds;
     }
 
     /** The number of clients that have a subscription. */
@@ -127,26 +134,36 @@ public final class Channels implements AutoCloseable {
         return ChannelRights.mayRead(caller.user(), channel);
     }
 
-    private void deliver(Topic topic, Message message) {
-        byte[] pattern = topic.isPattern() ? topic.bytes : null;
-        long bytes = (long) topic.bytes.length + message.channel().length + message.payload().length;
-        for (Subscriber subscriber : topic.subscribers.keySet()) {
-            deliveries.add(subscriber, bytes, () -> subscriber.receive(pattern, message));
-        }
+    private void disconnect(Feed feed, String reason) {
+        clients.stream()
+                .filter(client -> feed.equals(client.feed))
+                .toList()
+                .forEach(client -> client.disconnect(reason));
+    }
+
+    /** Makes calls that need not wait for any message. */
+    private static void atOnce(Consumer<Deliveries> calls) {
+        Deliveries out = new Deliveries();
+        calls.accept(out);
+        out.send(() -> {});
     }
 
     @Override
     public void close() {
         follower.close();
+        feeds.close();
     }
 
-    /** The subscriptions of one client. */
+    /** The subscriptions of one client. It asks for a change only when the one before is done. */
     public final class Subscriptions {
 
         private final Subscriber subscriber;
 
+        /** Null while there is no subscription. Written by the follower's thread. */
+        private volatile @Nullable Feed feed;
+
         // The following fields belong to the follower's thread.
-        private final Map<SubscriptionKind, Map<String, Topic>> own = new EnumMap<>(SubscriptionKind.class);
+        private final Map<SubscriptionKind, Map<String, Subscription>> own = new EnumMap<>(SubscriptionKind.class);
         private boolean closed;
 
         private Subscriptions(Subscriber subscriber) {
@@ -157,70 +174,138 @@ public final class Channels implements AutoCloseable {
          * Subscribes to all names or to none, once a leader has confirmed that this node is current. The caller has
          * checked the {@linkplain #requireRight rights}.
          *
-         * @param user the name of the user against whose limits the subscriptions count
+         * @param user the name of the client's user
+         * @param tenant against whose share the subscriptions count
          */
-        public void add(String user, SubscriptionKind kind, List<byte[]> names, long withinNanos, Confirmations then) {
+        public void add(
+                String user,
+                Tenant tenant,
+                SubscriptionKind kind,
+                List<byte[]> names,
+                long withinNanos,
+                Confirmations then) {
             follower.whenCurrent(withinNanos, failure -> {
                 try {
                     if (failure != null) {
                         throw failure;
                     } else if (!closed) {
-                        subscribe(user, kind, names, then);
+                        subscribe(user, tenant, kind, names, then);
                     }
                 } catch (ServiceException e) {
-                    deliveries.add(subscriber, 0, () -> then.failed(e));
+                    atOnce(out -> out.add(subscriber, 0, () -> then.failed(e)));
                 }
             });
         }
 
-        private void subscribe(String user, SubscriptionKind kind, List<byte[]> names, Confirmations then) {
-            Map<String, Topic> held = of(kind);
+        private void subscribe(
+                String user, Tenant tenant, SubscriptionKind kind, List<byte[]> names, Confirmations then) {
+            Feed target = Objects.requireNonNullElseGet(feed, () -> feeds.of(user, tenant));
+            Map<String, Subscription> present = own.getOrDefault(kind, Map.of());
             List<String> added = names.stream()
                     .map(Names::of)
-                    .filter(name -> !held.containsKey(name))
+                    .filter(name -> !present.containsKey(name))
                     .distinct()
                     .toList();
-            topics.requireRoom(user, kind, added);
-            memory.hold(user, added.stream().mapToLong(Subscriptions::bytes).sum());
-            for (byte[] name : names) {
-                String text = Names.of(name);
-                if (!held.containsKey(text)) {
-                    Topic topic = topics.add(user, kind, text, subscriber);
-                    held.put(topic.name, topic);
+            reserve(target, tenant, kind, added);
+            feed = target;
+            noteUser(user);
+            Map<String, Subscription> held = of(kind);
+            int[] counts = new int[names.size()];
+            for (int i = 0; i < counts.length; i++) {
+                String name = Names.of(names.get(i));
+                if (!held.containsKey(name)) {
+                    Topic topic = topics.add(user, kind, name);
+                    target.add(topic);
+                    held.put(topic.name, new Subscription(topic, user, tenant));
                 }
-                confirm(name, held.size(), then);
+                counts[i] = held.size();
             }
-            done(then);
+            list();
+            inTurn(out -> {
+                for (int i = 0; i < counts.length; i++) {
+                    target.confirm(Objects.requireNonNull(held.get(Names.of(names.get(i)))).topic, subscriber);
+                    confirm(out, names.get(i), counts[i], then);
+                }
+                out.add(subscriber, 0, then::done);
+            });
+        }
+
+        /** Takes the memory of new subscriptions, and the weight of the patterns that their feed lacks. */
+        private void reserve(Feed target, Tenant tenant, SubscriptionKind kind, List<String> names) {
+            long weight = kind != SubscriptionKind.PATTERN
+                    ? 0
+                    : names.stream()
+                            .filter(name -> !target.has(topics.find(kind, name)))
+                            .mapToLong(name -> new Topic(kind, name).weight)
+                            .sum();
+            if (weight > 0 && !weights.tryTake(target.tenant, weight)) {
+                throw new ServiceException(
+                        ServiceException.Kind.TOO_LARGE,
+                        "your share of this node has no room for patterns with " + weight + " more bytes from their"
+                                + " first wildcard on; for all your patterns the limit is " + WEIGHT_MAX
+                                + " at most. Subscribe to channels, or use fewer or shorter patterns");
+            }
+            try {
+                memory.hold(
+                        tenant, names.stream().mapToLong(Subscriptions::bytes).sum());
+            } catch (ServiceException e) {
+                weights.release(target.tenant, weight);
+                throw e;
+            }
         }
 
         /** Ends the subscriptions of these names, or all of this kind if there are no names. */
         public void remove(SubscriptionKind kind, List<byte[]> names, Confirmations then) {
-            follower.execute(() -> {
-                Map<String, Topic> held = of(kind);
+            follower.execute(() -> inTurn(out -> {
+                Map<String, Subscription> held = of(kind);
                 List<byte[]> ended = names.isEmpty()
-                        ? held.values().stream().map(topic -> topic.bytes).toList()
+                        ? held.values().stream().map(each -> each.topic.bytes).toList()
                         : names;
                 for (byte[] name : ended) {
-                    drop(kind, Names.of(name));
-                    confirm(name, held.size(), then);
+                    drop(held.remove(Names.of(name)));
+                    confirm(out, name, held.size(), then);
                 }
                 if (ended.isEmpty()) {
-                    confirm(null, 0, then);
+                    confirm(out, null, 0, then);
                 }
-                done(then);
-            });
+                list();
+                out.add(subscriber, 0, then::done);
+            }));
+        }
+
+        /** Runs a task after the messages that wait for the client, unless the subscriptions are closed by then. */
+        private void inTurn(Consumer<Deliveries> task) {
+            Consumer<Deliveries> unlessClosed = out -> {
+                if (!closed) {
+                    task.accept(out);
+                }
+            };
+            Feed present = feed;
+            if (present == null) {
+                atOnce(unlessClosed);
+            } else {
+                feeds.after(present, unlessClosed);
+            }
         }
 
         /** Disconnects the client if its user, who has changed, may not keep all subscriptions. */
         public void check(Caller caller) {
+            noteUser(caller.name());
             follower.execute(() -> {
                 try {
-                    own.forEach(
-                            (kind, held) -> held.values().forEach(topic -> requireRight(caller, kind, topic.bytes)));
+                    own.forEach((kind, held) ->
+                            held.values().forEach(each -> requireRight(caller, kind, each.topic.bytes)));
                 } catch (ServiceException e) {
                     disconnect(String.valueOf(e.getMessage()));
                 }
             });
+        }
+
+        private void noteUser(String user) {
+            Feed present = feed;
+            if (present != null && !present.tenant.user().equals(user)) {
+                present.hasOtherUsers = true;
+            }
         }
 
         /** Ends all subscriptions. The subscriber may still get calls that were under way, and must ignore them. */
@@ -230,41 +315,47 @@ public final class Channels implements AutoCloseable {
 
         private void disconnect(String reason) {
             dropAll();
-            deliveries.add(subscriber, 0, () -> subscriber.disconnect(reason));
+            atOnce(out -> out.add(subscriber, 0, () -> subscriber.disconnect(reason)));
         }
 
         private void dropAll() {
             closed = true;
-            own.forEach((kind, held) -> new ArrayList<>(held.keySet()).forEach(name -> drop(kind, name)));
+            own.values().forEach(held -> held.values().forEach(this::drop));
+            own.clear();
             list();
         }
 
-        private void drop(SubscriptionKind kind, String name) {
-            Topic topic = of(kind).remove(name);
-            if (topic != null) {
-                memory.release(topics.remove(kind, topic, subscriber), bytes(name));
+        private void drop(@Nullable Subscription ended) {
+            if (ended != null) {
+                Feed present = Objects.requireNonNull(feed);
+                present.remove(ended.topic, subscriber);
+                if (!present.has(ended.topic)) {
+                    weights.release(present.tenant, ended.topic.weight);
+                }
+                topics.remove(ended.user, ended.topic);
+                memory.release(ended.tenant, bytes(ended.topic.name));
             }
         }
 
-        private Map<String, Topic> of(SubscriptionKind kind) {
+        private Map<String, Subscription> of(SubscriptionKind kind) {
             return own.computeIfAbsent(kind, absent -> new LinkedHashMap<>());
         }
 
-        private void confirm(byte @Nullable [] name, int count, Confirmations then) {
+        private void confirm(Deliveries out, byte @Nullable [] name, int count, Confirmations then) {
             long bytes = CONFIRMATION_BYTES + (name == null ? 0L : name.length);
-            deliveries.add(subscriber, bytes, () -> then.confirmed(name, count));
+            out.add(subscriber, bytes, () -> then.confirmed(name, count));
         }
 
-        private void done(Confirmations then) {
-            list();
-            deliveries.add(subscriber, 0, then::done);
-        }
-
-        /** Lists the client while it has a subscription. */
+        /** Lists the client and its feed while they have a subscription. */
         private void list() {
+            Feed present = feed;
+            if (present != null) {
+                feeds.update(present);
+            }
             own.values().removeIf(Map::isEmpty); // A map never shrinks its table.
             if (own.isEmpty()) {
                 clients.remove(this);
+                feed = null;
             } else {
                 clients.add(this);
             }
@@ -276,57 +367,18 @@ public final class Channels implements AutoCloseable {
         }
     }
 
-    /** Turns the log into messages. */
+    /** Connects the log with the feeds. */
     private final class Published implements LogFollower.Listener {
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> payload) {
-            List<Topic> matches = new ArrayList<>(1);
-            topics.forEachMatch(channel, sharded, matches::add);
-            if (!matches.isEmpty()) {
-                Message message = Message.published(channel, payload.get(), sharded);
-                matches.forEach(topic -> deliver(topic, message));
-            }
+        public WriteVisitor visitor() {
+            return feeds.router();
         }
 
         @Override
-        public void delete(byte[] key, boolean expired) {
-            if (topics.wantNotifications()) {
-                Database database = databaseOf(key);
-                byte[] name = database.name(key);
-                String event = expired ? "expired" : "del";
-                notify("__keyspace@" + database.number() + "__:" + Names.of(name), Names.bytes(event), key);
-                notify("__keyevent@" + database.number() + "__:" + event, name, key);
-            }
+        public boolean hasWork() {
+            return feeds.hasWork();
         }
-
-        private Database databaseOf(byte[] key) {
-            String text = Names.of(key);
-            for (int number = 1; number < databases && text.startsWith(Database.PREFIX); number++) {
-                if (text.startsWith(number + "/", Database.PREFIX.length())) {
-                    return Database.of(number);
-                }
-            }
-            return Database.FIRST;
-        }
-
-        private void notify(String channel, byte[] payload, byte[] key) {
-            if (channel.length() > Publishing.CHANNEL_BYTES_MAX) {
-                return;
-            }
-            Message message = Message.notification(Names.bytes(channel), payload, key);
-            topics.forEachMatch(message.channel(), false, topic -> {
-                if (topic.name.startsWith(Topics.NOTIFIED)) {
-                    deliver(topic, message);
-                }
-            });
-        }
-
-        @Override
-        public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {}
-
-        @Override
-        public void deleteRange(KeyRange range) {}
 
         @Override
         public boolean hasClients() {
@@ -349,7 +401,7 @@ public final class Channels implements AutoCloseable {
 
         @Override
         public void roundEnded() {
-            deliveries.flush();
+            feeds.serve();
         }
     }
 }

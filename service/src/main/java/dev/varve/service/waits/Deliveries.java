@@ -8,77 +8,62 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Carries messages and confirmations to the threads of subscribers, in their order and in batches. Used only on the
- * follower's thread, which waits while those threads are behind: the messages then stay in the log.
+ * Carries messages and confirmations to the threads of subscribers, in their order, with one task for each thread. It
+ * is filled and sent once, on the follower's thread.
  */
 final class Deliveries {
 
-    private static final int BATCH_BYTES = 256 << 10;
-    private static final int UNDER_WAY_BYTES_MAX = 2 << 20;
-    private static final int DELIVERY_BYTES = 64;
+    /** A delivery counts as so many bytes besides its message, since it may cost a system call. */
+    private static final int DELIVERY_BYTES = 128;
 
     private record Delivery(Subscriber subscriber, Runnable call) {}
 
-    private static final class Batch {
-        final List<Delivery> deliveries = new ArrayList<>();
-        long bytes;
-    }
-
-    private final BooleanSupplier pause;
-    private final Map<Executor, Batch> gathered = new HashMap<>();
-    private final AtomicLong underWayBytes = new AtomicLong();
-
-    /** @param pause waits a moment; returns false if the thread is stopping */
-    Deliveries(BooleanSupplier pause) {
-        this.pause = pause;
-    }
+    private final Map<Executor, List<Delivery>> gathered = new HashMap<>();
+    private long bytes;
 
     /** Adds a call, which makes the subscriber send about so many bytes. */
-    void add(Subscriber subscriber, long bytes, Runnable call) {
-        Executor thread = subscriber.thread();
-        Batch batch = gathered.computeIfAbsent(thread, absent -> new Batch());
-        batch.deliveries.add(new Delivery(subscriber, call));
-        batch.bytes += DELIVERY_BYTES + bytes;
-        if (batch.bytes > BATCH_BYTES) {
-            gathered.remove(thread);
-            send(thread, batch);
-        }
+    void add(Subscriber subscriber, long sentBytes, Runnable call) {
+        gathered.computeIfAbsent(subscriber.thread(), absent -> new ArrayList<>())
+                .add(new Delivery(subscriber, call));
+        bytes += DELIVERY_BYTES + sentBytes;
     }
 
-    /** Sends all calls that were added. */
-    void flush() {
-        gathered.forEach(this::send);
-        gathered.clear();
+    /** The size of all calls. */
+    long bytes() {
+        return bytes;
     }
 
-    private void send(Executor thread, Batch batch) {
-        while (underWayBytes.get() > UNDER_WAY_BYTES_MAX) {
-            if (!pause.getAsBoolean()) {
-                return;
+    /** Sends all calls, and runs a task on any thread when they are done. */
+    void send(Runnable done) {
+        AtomicInteger open = new AtomicInteger(gathered.size() + 1);
+        Runnable ended = () -> {
+            if (open.decrementAndGet() == 0) {
+                done.run();
             }
-        }
-        underWayBytes.addAndGet(batch.bytes);
-        try {
-            thread.execute(() -> deliver(batch));
-        } catch (RejectedExecutionException e) {
-            underWayBytes.addAndGet(-batch.bytes); // The server has closed the connections.
-        }
+        };
+        gathered.forEach((thread, batch) -> {
+            try {
+                thread.execute(() -> deliver(batch, ended));
+            } catch (RejectedExecutionException e) {
+                ended.run(); // The server has closed the connections.
+            }
+        });
+        ended.run();
     }
 
-    private void deliver(Batch batch) {
+    private static void deliver(List<Delivery> batch, Runnable ended) {
         try {
             Set<Subscriber> touched = new LinkedHashSet<>();
-            for (Delivery delivery : batch.deliveries) {
+            for (Delivery delivery : batch) {
                 delivery.call.run();
                 touched.add(delivery.subscriber);
             }
             touched.forEach(Subscriber::flush);
         } finally {
-            underWayBytes.addAndGet(-batch.bytes);
+            ended.run();
         }
     }
 }

@@ -11,6 +11,7 @@ import dev.varve.storage.io.OwnedThread;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +38,15 @@ final class LogFollower implements AutoCloseable {
     private static final long PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
     /** Receives the writes. All methods run on the follower's thread. */
-    interface Listener extends WriteVisitor {
+    interface Listener {
+
+        /** Returns what the writes are shown to. */
+        WriteVisitor visitor();
+
+        /** Returns whether the listener needs another round soon, even without a write or a task. */
+        default boolean hasWork() {
+            return false;
+        }
 
         /** Returns whether any client waits. */
         boolean hasClients();
@@ -96,9 +105,14 @@ final class LogFollower implements AutoCloseable {
                 failure -> execute(() -> task.accept(failure == null ? null : ServiceException.of(failure))));
     }
 
-    /** Waits a moment on the follower's thread. Returns false if that thread is stopping. */
-    boolean pause() {
-        return thread.pause(PAUSE_NANOS / 4);
+    /** The revision up to which the listener has got all writes; 0 while the log cannot be read. For the thread. */
+    long position() {
+        return changes == null ? 0 : changes.position();
+    }
+
+    /** Opens another reader of the log that is being followed. For the thread. */
+    Changes changes(long after) {
+        return Objects.requireNonNull(store).changes(after);
     }
 
     private void run() {
@@ -108,7 +122,7 @@ final class LogFollower implements AutoCloseable {
                 due.add(task);
             }
             long now = served.nanos();
-            if (!due.isEmpty() || listener.hasClients()) {
+            if (!due.isEmpty() || listener.hasClients() || listener.hasWork()) {
                 neededNanos = now;
             } else if (now - neededNanos > SECOND_NANOS) { // A worker usually comes back at once.
                 stopReading();
@@ -121,7 +135,7 @@ final class LogFollower implements AutoCloseable {
             due.clear();
             guard(() -> askLeader(now));
             guard(listener::roundEnded);
-            awaitWork(busy);
+            awaitWork(busy || listener.hasWork());
         }
         stopReading();
     }
@@ -142,7 +156,7 @@ final class LogFollower implements AutoCloseable {
             long target = followed.revision();
             boolean more = true;
             while (more && reader.position() < target) {
-                more = !thread.isStopping() && reader.visitNext(listener);
+                more = !thread.isStopping() && reader.visitNext(listener.visitor());
             }
             failing = false;
             return from < target;

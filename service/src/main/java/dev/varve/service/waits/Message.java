@@ -53,6 +53,10 @@ public final class Message {
         return sharded;
     }
 
+    boolean isNotification() {
+        return key != null;
+    }
+
     /** Returns whether a user may receive the message. */
     public boolean isFor(Caller caller) {
         if (forAll) {

@@ -9,6 +9,9 @@ public interface Subscriber {
     /** The thread of the client. Clients that share a thread return the same object. */
     Executor thread();
 
+    /** Returns whether there is memory for another message now. It is called on any thread. */
+    boolean hasRoom();
+
     /**
      * Takes a message, and sends it if it {@linkplain Message#isFor is for} the client's user.
      *

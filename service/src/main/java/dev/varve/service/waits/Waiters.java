@@ -2,12 +2,14 @@ package dev.varve.service.waits;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Demand;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteVisitor;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -47,6 +49,9 @@ public final class Waiters implements AutoCloseable {
 
     private static final int PLACE_BYTES = 320;
 
+    /** Each deleted range is compared with all lines, so a round does that only so often. */
+    private static final int RANGES_MAX = 4;
+
     private final LocalKeys keys;
     private final WaitingMemory memory;
     private final LogFollower follower;
@@ -85,7 +90,7 @@ public final class Waiters implements AutoCloseable {
 
     /** One blocked command. Its client may call the public methods. */
     public final class Wait {
-        private final String user;
+        private final Tenant tenant;
         private final Demand demand;
         private final Waiter waiter;
         private final long bytes;
@@ -102,8 +107,8 @@ public final class Waiters implements AutoCloseable {
         private boolean expired;
         private @Nullable Line claim;
 
-        private Wait(String user, Demand demand, Waiter waiter, long bytes) {
-            this.user = user;
+        private Wait(Tenant tenant, Demand demand, Waiter waiter, long bytes) {
+            this.tenant = tenant;
             this.demand = demand;
             this.waiter = waiter;
             this.bytes = bytes;
@@ -139,7 +144,7 @@ public final class Waiters implements AutoCloseable {
                 ended = true;
                 blocked.addAndGet(counted ? -1 : 0);
             }
-            memory.release(user, bytes);
+            memory.release(tenant, bytes);
             follower.execute(() -> leave(this));
         }
 
@@ -158,13 +163,13 @@ public final class Waiters implements AutoCloseable {
     /**
      * Begins to wait. The caller has checked the rights, and must {@linkplain Wait#end end} the wait.
      *
-     * @param user the name of the user against whose limit the wait counts
+     * @param tenant against whose share the wait counts
      * @throws ServiceException if there is no memory for it
      */
-    public Wait add(String user, Demand demand, Waiter waiter) {
+    public Wait add(Tenant tenant, Demand demand, Waiter waiter) {
         long bytes = WAIT_BYTES + demand.memoryBytes() + (long) demand.keys().size() * PLACE_BYTES;
-        memory.hold(user, bytes);
-        Wait wait = new Wait(user, demand, waiter, bytes);
+        memory.hold(tenant, bytes);
+        Wait wait = new Wait(tenant, demand, waiter, bytes);
         follower.execute(() -> join(wait));
         return wait;
     }
@@ -325,7 +330,15 @@ public final class Waiters implements AutoCloseable {
     }
 
     /** Finds the lines whose keys the log changes. */
-    private final class Changed implements LogFollower.Listener {
+    private final class Changed implements LogFollower.Listener, WriteVisitor {
+
+        /** The ranges that this round has deleted. */
+        private int ranges;
+
+        @Override
+        public WriteVisitor visitor() {
+            return this;
+        }
 
         @Override
         public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
@@ -339,7 +352,10 @@ public final class Waiters implements AutoCloseable {
 
         @Override
         public void deleteRange(KeyRange range) {
-            changedAll(line -> range.contains(line.key));
+            ranges++;
+            if (ranges <= RANGES_MAX) { // The last one stands for all that follow in this round.
+                changedAll(line -> ranges == RANGES_MAX || range.contains(line.key));
+            }
         }
 
         @Override
@@ -382,6 +398,7 @@ public final class Waiters implements AutoCloseable {
 
         @Override
         public void roundEnded() {
+            ranges = 0;
             due.forEach(this::serveOrFail);
             due.clear();
             List<Runnable> steps = List.copyOf(afterServing); // A step may add itself for the next round.

@@ -1,79 +1,55 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.function.LongConsumer;
-import java.util.function.LongPredicate;
 
 /**
- * The memory of blocked commands and subscriptions. They can last for days, so they may take only a part of the budget
- * for requests. A user may take three quarters of what the other users leave. Thread-safe.
+ * The memory of blocked commands and subscriptions. They can last for days, so they may take only a third of the budget
+ * for requests. One tenant may take a quarter of that budget, and the rest is for tenants who hold little. Thread-safe.
  */
 public final class WaitingMemory {
 
-    private final long bytesMax;
-    private final LongPredicate reserve;
-    private final LongConsumer release;
+    private final FairBudget requests;
+    private final FairBudget waits;
 
-    /** Guarded by this, like the following field. */
-    private final Map<String, Long> byUser = new HashMap<>();
-
-    private long heldBytes;
-
-    /**
-     * Creates a part of a budget.
-     *
-     * @param reserve takes bytes from the budget without waiting; returns false if it has too few
-     * @param release returns bytes to the budget
-     */
-    public WaitingMemory(long bytesMax, LongPredicate reserve, LongConsumer release) {
-        this.bytesMax = bytesMax;
-        this.reserve = reserve;
-        this.release = release;
+    /** Creates a part of the budget for requests. */
+    public WaitingMemory(FairBudget requests) {
+        this.requests = requests;
+        this.waits = new FairBudget(requests.capacity() / 4, requests.capacity() / 12);
     }
 
     /**
-     * Reserves memory for a user.
+     * Reserves memory for a tenant.
      *
      * @throws ServiceException if there is too little
      */
-    void hold(String user, long bytes) {
-        charge(user, bytes);
-        if (!reserve.test(bytes)) {
-            count(user, -bytes);
+    void hold(Tenant tenant, long bytes) {
+        if (bytes == 0) {
+            return;
+        }
+        if (!waits.tryTake(tenant, bytes)) {
+            throw new ServiceException(
+                    ServiceException.Kind.TOO_LARGE,
+                    "your blocked commands and subscriptions use " + waits.held(tenant) + " bytes, and your share of"
+                            + " this node has no room for " + bytes + " more. Wait for fewer keys or channels, or start"
+                            + " the server with a larger --memory");
+        }
+        if (!requests.tryOverdraw(tenant, bytes, requests.capacity() / 2)) {
+            waits.release(tenant, bytes);
             throw new ServiceException(
                     ServiceException.Kind.OVERLOADED,
                     "the server has too little free memory for the command (--memory). Send it again later");
         }
     }
 
-    private synchronized void charge(String user, long bytes) {
-        long own = byUser.getOrDefault(user, 0L);
-        long limit = (bytesMax - (heldBytes - own)) / 4 * 3;
-        if (bytes > 0 && own + bytes > limit) {
-            throw new ServiceException(
-                    ServiceException.Kind.TOO_LARGE,
-                    "this user's blocked commands and subscriptions use " + own + " bytes, this one needs " + bytes
-                            + ", and the limit is " + limit
-                            + ". Wait for fewer keys or channels, or start the server with a larger --memory");
-        }
-        count(user, bytes);
-    }
-
-    private synchronized void count(String user, long bytes) {
-        heldBytes += bytes;
-        byUser.merge(user, bytes, Long::sum);
-        byUser.remove(user, 0L);
-    }
-
-    void release(String user, long bytes) {
-        count(user, -bytes);
-        release.accept(bytes);
+    void release(Tenant tenant, long bytes) {
+        waits.release(tenant, bytes);
+        requests.release(tenant, bytes);
     }
 
     /** The memory that is reserved now. */
-    public synchronized long heldBytes() {
-        return heldBytes;
+    public long heldBytes() {
+        return waits.used();
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
@@ -31,6 +32,7 @@ public final class Watch {
     private final Watcher watcher;
     private final byte[] prefix;
     private final KeyRange keys;
+    private final Tenant tenant;
     private final long openedNanos;
 
     /** Also used by the thread that calls {@link #next}. */
@@ -65,6 +67,7 @@ public final class Watch {
         this.all = all;
         this.watcher = watcher;
         this.caller = caller;
+        this.tenant = caller.tenant();
         this.prefix = prefix;
         this.keys = KeyRange.prefix(prefix);
         this.position = position;
@@ -77,6 +80,10 @@ public final class Watch {
 
     KeyRange keys() {
         return keys;
+    }
+
+    Tenant tenant() {
+        return tenant;
     }
 
     Watcher watcher() {

@@ -1,6 +1,8 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Changes;
+import dev.varve.storage.Event;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.OwnedThread;
@@ -16,6 +18,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +28,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>It gives out writes in rounds. A round goes up to the revision that was visible when it began. A watch that joins
  * gets the writes of all later rounds. It reads those before by itself.
+ *
+ * <p>While several tenants watch, each may cause only so much work in one round. Its further watches then fall behind,
+ * and read the log by themselves. So a flood of writes to one tenant's watches does not delay those of the others.
  */
 final class WatchFeeder implements AutoCloseable {
 
@@ -46,6 +52,12 @@ final class WatchFeeder implements AutoCloseable {
     /** A watch that must read more than this would get too many others meanwhile. */
     private static final int NEAR_WRITES = 4096;
 
+    /** The work of one tenant in one round, in deliveries. */
+    static final int TENANT_WORK_MAX = 64 << 10;
+
+    /** Picking a prefix's part of so many changes counts as one delivery. */
+    private static final int DELIVERY_CHANGES = 16;
+
     private final Supplier<Store> store;
     private final WatchGroups groups = new WatchGroups();
     private final OwnedThread thread = new OwnedThread("varve-watch", this::run);
@@ -63,7 +75,11 @@ final class WatchFeeder implements AutoCloseable {
 
     private long gatheredBytes;
 
-    private record Delivery(Watch watch, WatchedWrite write) {}
+    /** The work that each tenant has caused in this round. Used by the feeder's thread. */
+    private final Map<Tenant, long[]> work = new HashMap<>();
+
+    /** @param write null if the watch must read the log by itself from here on */
+    private record Delivery(Watch watch, @Nullable WatchedWrite write) {}
 
     WatchFeeder(Supplier<Store> store) {
         this.store = store;
@@ -150,23 +166,49 @@ final class WatchFeeder implements AutoCloseable {
                 }
             }
             sendAll();
+            work.clear();
             delivered = target;
             thread.pause(PAUSE_NANOS);
         }
     }
 
     private void add(Changes changes) {
+        List<Event> events = changes.events();
         groups.forEach(changes.changes(), group -> {
-            WatchedWrite write = WatchedWrite.of(changes.position(), changes.events(), group.keys());
-            if (write != null) {
-                gatheredBytes += Math.min(WatchedWrite.BYTES_MAX, write.bytes());
-                for (Watch watch : group.watches()) {
-                    gathered.computeIfAbsent(watch.watcher().thread(), thread -> new ArrayList<>())
-                            .add(new Delivery(watch, write));
-                    gatheredBytes += DELIVERY_BYTES;
+            WatchedWrite write = null;
+            for (Watch watch : group.watches()) {
+                if (!mayWork(watch.tenant(), 1 + events.size() / DELIVERY_CHANGES)) {
+                    leave(watch);
+                    gather(watch, null);
+                    continue;
                 }
+                if (write == null) {
+                    write = WatchedWrite.of(changes.position(), events, group.keys());
+                    if (write == null) {
+                        return;
+                    }
+                    gatheredBytes += Math.min(WatchedWrite.BYTES_MAX, write.bytes());
+                }
+                gather(watch, write);
             }
         });
+    }
+
+    /** Counts work for a tenant. Returns false if the tenant has had its share of this round. */
+    private boolean mayWork(Tenant tenant, int deliveries) {
+        if (groups.tenants() <= 1) {
+            return true;
+        }
+        long[] done = work.computeIfAbsent(tenant, absent -> new long[1]);
+        boolean may = done[0] < TENANT_WORK_MAX;
+        done[0] += deliveries;
+        return may;
+    }
+
+    private void gather(Watch watch, @Nullable WatchedWrite write) {
+        gathered.computeIfAbsent(watch.watcher().thread(), thread -> new ArrayList<>())
+                .add(new Delivery(watch, write));
+        gatheredBytes += DELIVERY_BYTES;
     }
 
     private void sendAll() {
@@ -199,7 +241,9 @@ final class WatchFeeder implements AutoCloseable {
         Set<Watcher> touched = new LinkedHashSet<>();
         for (Delivery each : batch) {
             try {
-                if (each.watch.deliver(each.write)) {
+                if (each.write == null) {
+                    each.watch.fallBehind();
+                } else if (each.watch.deliver(each.write)) {
                     touched.add(each.watch.watcher());
                 }
             } catch (RuntimeException | Error e) { // Such as a lack of memory. The others must get theirs.

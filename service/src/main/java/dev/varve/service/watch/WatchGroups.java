@@ -1,5 +1,6 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Change;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
@@ -25,6 +26,9 @@ final class WatchGroups {
     private final ConcurrentNavigableMap<byte[], Group> groups = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
     private final AtomicInteger count = new AtomicInteger();
 
+    /** The number of watches of each tenant. */
+    private final Map<Tenant, Integer> tenants = new ConcurrentHashMap<>();
+
     /** The watches of one prefix. */
     static final class Group {
 
@@ -48,6 +52,7 @@ final class WatchGroups {
         Group group = groups.computeIfAbsent(watch.prefix(), prefix -> new Group(watch.keys()));
         if (group.watches.add(watch)) {
             count.incrementAndGet();
+            tenants.merge(watch.tenant(), 1, Integer::sum);
         }
     }
 
@@ -55,6 +60,7 @@ final class WatchGroups {
         Group group = groups.get(watch.prefix());
         if (group != null && group.watches.remove(watch)) {
             count.decrementAndGet();
+            tenants.computeIfPresent(watch.tenant(), (tenant, watches) -> watches == 1 ? null : watches - 1);
             if (group.watches.isEmpty()) {
                 groups.remove(watch.prefix());
             }
@@ -63,6 +69,11 @@ final class WatchGroups {
 
     int count() {
         return count.get();
+    }
+
+    /** The number of tenants who have a watch here. */
+    int tenants() {
+        return tenants.size();
     }
 
     List<Watch> all() {

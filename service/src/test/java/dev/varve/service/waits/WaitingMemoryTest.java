@@ -2,33 +2,48 @@ package dev.varve.service.waits;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import org.junit.jupiter.api.Test;
 
 class WaitingMemoryTest {
 
+    private static final Tenant ANN = Tenant.user("ann");
+    private static final Tenant BOB = Tenant.user("bob");
+
+    private final FairBudget requests = new FairBudget(4800, 0);
+    private final WaitingMemory memory = new WaitingMemory(requests);
+
     @Test
-    void aUserLeavesRoomForOtherUsers() {
-        WaitingMemory memory = new WaitingMemory(1600, bytes -> true, bytes -> {});
+    void aTenantLeavesRoomForOthers() {
+        memory.hold(ANN, 1200);
+        assertThatThrownBy(() -> memory.hold(ANN, 1)).hasMessageContaining("no room for 1 more");
+        memory.hold(BOB, 200);
+        assertThatThrownBy(() -> memory.hold(BOB, 1)).hasMessageContaining("no room for 1 more");
+        memory.hold(Tenant.connection(1), 100);
+        memory.hold(ANN, 0); // A client repeats a subscription.
 
-        memory.hold("ann", 1200);
-        assertThatThrownBy(() -> memory.hold("ann", 1)).hasMessageContaining("the limit is 1200");
-        memory.hold("bob", 300);
-        assertThatThrownBy(() -> memory.hold("bob", 1)).hasMessageContaining("the limit is 300");
-        memory.hold("eve", 75);
-        memory.hold("ann", 0); // A client repeats a subscription.
-
-        memory.release("ann", 1200);
-        memory.hold("bob", 800);
-        assertThat(memory.heldBytes()).isEqualTo(1175);
+        memory.release(ANN, 1200);
+        memory.hold(BOB, 800);
+        assertThat(memory.heldBytes()).isEqualTo(1100);
+        assertThat(requests.held(BOB)).isEqualTo(1000);
     }
 
     @Test
-    void whatTheBudgetRefusesDoesNotCountAgainstTheUser() {
-        WaitingMemory memory = new WaitingMemory(1600, bytes -> bytes > 1000, bytes -> {});
+    void aRefusalDoesNotSayWhatOthersHold() {
+        String alone = catchThrowable(() -> memory.hold(BOB, 2000)).getMessage();
+        memory.hold(ANN, 777);
+        assertThatThrownBy(() -> memory.hold(BOB, 2000)).hasMessage(alone);
+    }
 
-        assertThatThrownBy(() -> memory.hold("ann", 1000)).hasMessageContaining("too little free memory");
-        memory.hold("ann", 1200);
+    @Test
+    void whatTheBudgetRefusesDoesNotCountAgainstTheTenant() {
+        requests.charge(BOB, 7000);
+        assertThatThrownBy(() -> memory.hold(ANN, 1000)).hasMessageContaining("too little free memory");
+        requests.release(BOB, 7000);
+        memory.hold(ANN, 1200);
         assertThat(memory.heldBytes()).isEqualTo(1200);
     }
 }

@@ -2,6 +2,9 @@ package dev.varve.service.waits;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.users.User;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
@@ -11,10 +14,12 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
@@ -44,7 +49,7 @@ class WaitsTest {
     private static final Executor DIRECT = Runnable::run;
 
     private final AtomicLong skippedNanos = new AtomicLong();
-    private final WaitingMemory memory = new WaitingMemory(1 << 20, bytes -> true, bytes -> {});
+    private final WaitingMemory memory = new WaitingMemory(new FairBudget(4 << 20, 0));
     private volatile boolean cutOff;
     private volatile ServedStore present;
     private Waiters waiters;
@@ -53,10 +58,17 @@ class WaitsTest {
     /** Records what a waiter or a subscriber receives. */
     private static final class Client implements Waiter, Subscriber, Channels.Confirmations {
         private final BlockingQueue<String> events = new LinkedBlockingQueue<>();
+        private volatile Executor thread = DIRECT;
+        private volatile boolean hasRoom = true;
 
         @Override
         public Executor thread() {
-            return DIRECT;
+            return thread;
+        }
+
+        @Override
+        public boolean hasRoom() {
+            return hasRoom;
         }
 
         @Override
@@ -133,8 +145,13 @@ class WaitsTest {
     }
 
     private Client subscriber() throws InterruptedException {
+        return subscriber(1, SubscriptionKind.CHANNEL, "news");
+    }
+
+    private Client subscriber(int connection, SubscriptionKind kind, String... names) throws InterruptedException {
         Client client = new Client();
-        channels.open(client).add("ann", SubscriptionKind.CHANNEL, List.of(Names.bytes("news")), 1, client);
+        List<byte[]> bytes = Arrays.stream(names).map(Names::bytes).toList();
+        channels.open(client).add(User.ANONYMOUS, Tenant.connection(connection), kind, bytes, 1, client);
         assertThat(client.events.take()).isEqualTo("done");
         return client;
     }
@@ -144,7 +161,7 @@ class WaitsTest {
                 Arrays.stream(line.split(" ", -1)).map(Names::bytes).toArray(byte[][]::new));
         int before = waiters.count();
         Demand demand = Demand.of(Objects.requireNonNull(RedisCommands.find(arguments.bytes(0))), arguments);
-        Waiters.Wait wait = waiters.add("ann", Objects.requireNonNull(demand), client);
+        Waiters.Wait wait = waiters.add(Tenant.user("ann"), Objects.requireNonNull(demand), client);
         while (waiters.count() == before && !Thread.currentThread().isInterrupted()) {
             LockSupport.parkNanos(100_000);
         }
@@ -173,12 +190,12 @@ class WaitsTest {
         List<byte[]> names = IntStream.range(from, to)
                 .mapToObj(i -> Names.bytes("*%04095d".formatted(i)))
                 .toList();
-        own.add(user, SubscriptionKind.PATTERN, names, 1, outcome);
+        own.add(user, Tenant.user(user), SubscriptionKind.PATTERN, names, 1, outcome);
         return outcome.events.take();
     }
 
     @Test
-    void aUserLeavesAsMuchRoomForPatternsAsItTakes() throws InterruptedException {
+    void aUserLeavesRoomForThePatternsOfOthers() throws InterruptedException {
         Channels.Subscriptions first = channels.open(new Client());
         Channels.Subscriptions second = channels.open(new Client());
         Channels.Subscriptions other = channels.open(new Client());
@@ -193,6 +210,85 @@ class WaitsTest {
         assertThat(patterns(other, "bob", 14, 15)).isEqualTo("TOO_LARGE");
         second.close();
         assertThat(patterns(other, "bob", 14, 18)).isEqualTo("done");
+    }
+
+    @Test
+    void aPatternCostsNothingOnChannelsThatItsUserMayNotRead() throws InterruptedException {
+        assertThat(patterns(channels.open(new Client()), "stranger", 0, 8)).isEqualTo("done");
+        AtomicLong steps = new AtomicLong();
+
+        channels.audience().receivers(Names.bytes("news"), new byte[0], false, steps::addAndGet);
+
+        assertThat(steps).hasValue(1);
+    }
+
+    private void publish(String channel, String payload) {
+        WriteBatch batch = new WriteBatch();
+        CollectionChanges.of(batch).publish(Names.bytes(channel), Names.bytes(payload), false);
+        present.store().write(batch, Durability.ACCEPTED);
+    }
+
+    @Test
+    void aTenantThatIsBehindDelaysNoOtherAndLosesNothing() throws InterruptedException {
+        BlockingQueue<Runnable> stalled = new LinkedBlockingQueue<>();
+        Client flooded = subscriber(1, SubscriptionKind.PATTERN, "flood*");
+        Client other = subscriber(2, SubscriptionKind.CHANNEL, "news");
+        flooded.thread = stalled::add;
+        String padding = "x".repeat(20_000);
+
+        IntStream.range(0, 500).forEach(i -> publish("flood", i + padding));
+        publish("news", "hello");
+        assertThat(other.events.take()).isEqualTo("hello");
+        Client late = new Client();
+        channels.open(late)
+                .add(
+                        User.ANONYMOUS,
+                        Tenant.connection(1),
+                        SubscriptionKind.CHANNEL,
+                        List.of(Names.bytes("flood")),
+                        1,
+                        late);
+
+        for (int i = 0; i < 500; i++) {
+            while (flooded.events.isEmpty()) {
+                stalled.take().run();
+            }
+            assertThat(flooded.events.take().replace(padding, "")).isEqualTo("" + i);
+        }
+        assertThat(late.events.take()).as("no earlier message").isEqualTo("done");
+        publish("flood", "last");
+        assertThat(late.events.take()).isEqualTo("last");
+    }
+
+    @Test
+    void longPatternsDelayNoOtherTenant() throws InterruptedException {
+        String[] patterns = IntStream.range(0, 15)
+                .mapToObj(i -> "__key*" + "a".repeat(2000) + i)
+                .toArray(String[]::new);
+        Client greedy = subscriber(1, SubscriptionKind.PATTERN, patterns);
+        Client other = subscriber(2, SubscriptionKind.CHANNEL, "news");
+        WriteBatch deletes = new WriteBatch();
+        IntStream.range(0, 1500).forEach(i -> deletes.delete(Names.bytes("a".repeat(4000) + i + "b")));
+
+        present.store().write(deletes, Durability.ACCEPTED); // Matching these takes minutes.
+        publish("news", "hello");
+
+        assertThat(other.events.take()).isEqualTo("hello");
+        assertThat(greedy.events).isEmpty();
+    }
+
+    @Test
+    void messagesWaitForASubscriberWithoutMemory() throws InterruptedException {
+        Client full = subscriber(1, SubscriptionKind.CHANNEL, "news");
+        Client other = subscriber(2, SubscriptionKind.CHANNEL, "news");
+        full.hasRoom = false;
+
+        publish("news", "hello");
+        assertThat(other.events.take()).isEqualTo("hello");
+        assertThat(full.events).isEmpty();
+
+        full.hasRoom = true;
+        assertThat(full.events.take()).isEqualTo("hello");
     }
 
     @Test

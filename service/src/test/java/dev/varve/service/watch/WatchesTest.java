@@ -24,12 +24,14 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,7 +42,7 @@ class WatchesTest {
     private static final AuditLog AUDIT = new AuditLog(() -> "a", InstantSource.system());
 
     /** Notes that its watch was given a task. */
-    private static final class Client implements Watcher {
+    private static class Client implements Watcher {
 
         private final CompletableFuture<Watch> watch = new CompletableFuture<>();
         private final CountDownLatch told = new CountDownLatch(1);
@@ -177,6 +179,69 @@ class WatchesTest {
             assertThatThrownBy(watch::next).isInstanceOf(ServiceException.class);
             assertThatThrownBy(watch::checkRights).as("and it stays refused").isInstanceOf(ServiceException.class);
             watch.close();
+        }
+    }
+
+    @Test
+    void aTenantWithTooMuchWorkInARoundReadsTheLogByItself(@TempDir Path data) throws Exception {
+        Store store = Store.open(data, StoreOptions.defaults());
+        CountDownLatch inRound = new CountDownLatch(1);
+        CountDownLatch written = new CountDownLatch(1);
+        class Keeping extends Client {
+            final CountDownLatch changes = new CountDownLatch(2);
+            volatile boolean behind;
+
+            @Override
+            public Executor thread() {
+                return task -> {
+                    inRound.countDown();
+                    awaitUninterrupted(written);
+                    task.run();
+                };
+            }
+
+            @Override
+            public boolean changed(WatchedWrite write) {
+                changes.countDown();
+                return true;
+            }
+
+            @Override
+            public void behind() {
+                behind = true;
+            }
+        }
+        try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
+                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
+            AccessControl access = new AccessControl(served, AUDIT, null, false, false);
+            List<Keeping> clients = new ArrayList<>();
+            for (byte i = 0; i <= 100; i++) {
+                byte tenant = (byte) (i == 0 ? 1 : 2);
+                Client client = new Keeping();
+                clients.add((Keeping) client);
+                Caller caller = access.caller(null, "127.0.0.1", true, Tenant.connection(tenant));
+                watches.open(caller, new byte[] {tenant}, null, Long.MAX_VALUE, client);
+                assertThat(client.watch.join().join()).isTrue();
+            }
+
+            store.put(new byte[] {1}, new byte[1], Durability.ACCEPTED);
+            inRound.await();
+            for (int i = 0; i < WatchFeeder.TENANT_WORK_MAX / 50; i++) {
+                store.put(new byte[] {2}, new byte[1], Durability.ACCEPTED);
+            }
+            store.put(new byte[] {1}, new byte[1]);
+            written.countDown();
+
+            Keeping modest = clients.removeFirst();
+            modest.changes.await();
+            assertThat(modest.behind).isFalse();
+            while (!clients.stream().allMatch(client -> client.behind)
+                    && !Thread.currentThread().isInterrupted()) {
+                LockSupport.parkNanos(100_000);
+            }
+            assertThat(watches.behind()).isEqualTo(100);
+        } finally {
+            written.countDown();
         }
     }
 

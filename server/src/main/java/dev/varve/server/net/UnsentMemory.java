@@ -1,0 +1,171 @@
+package dev.varve.server.net;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The memory of all bytes that wait for the sockets of clients. It is counted when a socket has not taken everything,
+ * so a client that keeps up costs nothing. A full budget has three effects:
+ *
+ * <ol>
+ *   <li>Tenants get no further answers or messages, unless they hold little. Clients that read then free the memory.
+ *   <li>The slowest clients of the heaviest tenant are closed, if they have been slow for a second.
+ *   <li>Answers that were under way can exceed the budget. At one and a half times its size, nobody gets that second.
+ * </ol>
+ *
+ * <p>Thread-safe.
+ */
+final class UnsentMemory {
+
+    private static final Logger logger = LoggerFactory.getLogger(UnsentMemory.class);
+
+    /** A client that was prompt within this time is not slow. */
+    static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** After so long, a heavy tenant with prompt clients no longer shields the slow clients of lighter ones. */
+    private static final long SHIELD_NANOS = 3 * GRACE_NANOS;
+
+    /** A connection, as the budget sees it. Its methods are called on any thread. */
+    interface Client {
+
+        /** When the client last read promptly. */
+        long promptNanos();
+
+        /** Closes the connection soon. Must not block. */
+        void evict();
+    }
+
+    private record Charge(Tenant tenant, long bytes) {}
+
+    private record Candidate(Client client, long slowNanos) {}
+
+    /** The clients of a tenant, the slowest first, and their memory. */
+    private record Holder(long bytes, Queue<Candidate> clients) {}
+
+    private final FairBudget budget;
+    private final long capacity;
+
+    @GuardedBy("this")
+    private final Map<Client, Charge> charges = new HashMap<>();
+
+    /** When the budget last had room. */
+    @GuardedBy("this")
+    private long roomNanos;
+
+    /** Written under the lock. */
+    private volatile long usedBytes;
+
+    UnsentMemory(long capacityBytes) {
+        this.capacity = capacityBytes;
+        this.budget = new FairBudget(capacityBytes, 0);
+    }
+
+    long usedBytes() {
+        return usedBytes;
+    }
+
+    long capacityBytes() {
+        return capacity;
+    }
+
+    boolean isFull() {
+        return usedBytes >= capacity;
+    }
+
+    /** Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. */
+    boolean hasRoom(Tenant tenant) {
+        return !isFull() || budget.held(tenant) < (capacity + capacity / 4 - usedBytes) / 2;
+    }
+
+    /** Sets the memory that a client holds, in place of the earlier amount. */
+    synchronized void set(Client client, Tenant tenant, long bytes, long now) {
+        roomNanos = isFull() ? roomNanos : now;
+        release(client);
+        if (bytes > 0) {
+            charges.put(client, new Charge(tenant, bytes));
+            budget.charge(tenant, bytes);
+        }
+        usedBytes = budget.used();
+        if (usedBytes > capacity + capacity / 2) {
+            evict(capacity + capacity / 4, Long.MIN_VALUE, now);
+        }
+    }
+
+    /** Evicts slow clients if the budget is full. Called some times a second. */
+    void relieve(long now) {
+        if (isFull()) {
+            synchronized (this) {
+                evict(capacity - capacity / 8, GRACE_NANOS, now);
+            }
+        }
+    }
+
+    @GuardedBy("this")
+    private void release(Client client) {
+        Charge charge = charges.remove(client);
+        if (charge != null) {
+            budget.release(charge.tenant, charge.bytes);
+        }
+    }
+
+    @GuardedBy("this")
+    private void evict(long targetBytes, long slowNanosMin, long now) {
+        Queue<Holder> holders = holders(now);
+        int evicted = 0;
+        while (budget.used() > targetBytes && !holders.isEmpty()) {
+            Holder heaviest = holders.remove();
+            Candidate slowest = heaviest.clients.remove();
+            if (slowest.slowNanos < slowNanosMin) {
+                if (now - roomNanos < SHIELD_NANOS) {
+                    break;
+                }
+                continue;
+            }
+            long before = budget.used();
+            release(slowest.client);
+            slowest.client.evict();
+            evicted++;
+            if (!heaviest.clients.isEmpty()) {
+                holders.add(new Holder(heaviest.bytes - (before - budget.used()), heaviest.clients));
+            }
+        }
+        usedBytes = budget.used();
+        if (evicted > 0) {
+            logger.info(
+                    "Closing {} connections that read too slowly, because unsent answers and messages have filled"
+                            + " their {} bytes (--memory)",
+                    evicted,
+                    capacity);
+        }
+    }
+
+    /** Returns the tenants, the heaviest first. */
+    @GuardedBy("this")
+    private Queue<Holder> holders(long now) {
+        Map<Tenant, List<Candidate>> byTenant = new HashMap<>();
+        charges.forEach((client, charge) -> byTenant.computeIfAbsent(charge.tenant, absent -> new ArrayList<>(1))
+                .add(new Candidate(client, now - client.promptNanos())));
+        Comparator<Candidate> slowestFirst =
+                Comparator.comparingLong(Candidate::slowNanos).reversed();
+        Queue<Holder> holders = new PriorityQueue<>(Comparator.comparingLong(Holder::bytes)
+                .reversed()
+                .thenComparing(holder -> holder.clients.element(), slowestFirst));
+        byTenant.forEach((tenant, clients) -> {
+            Queue<Candidate> ordered = new PriorityQueue<>(clients.size(), slowestFirst);
+            ordered.addAll(clients);
+            holders.add(new Holder(budget.held(tenant), ordered));
+        });
+        return holders;
+    }
+}

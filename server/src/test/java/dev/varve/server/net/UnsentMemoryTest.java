@@ -1,0 +1,81 @@
+package dev.varve.server.net;
+
+import static dev.varve.server.net.UnsentMemory.GRACE_NANOS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.sharing.Tenant;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class UnsentMemoryTest {
+
+    private static final Tenant ANN = Tenant.user("ann");
+    private static final Tenant BOB = Tenant.user("bob");
+    private static final long NOW = 100 * GRACE_NANOS;
+
+    private final UnsentMemory memory = new UnsentMemory(800);
+    private final List<String> evicted = new ArrayList<>();
+
+    /** Adds a client that has been slow for some seconds. */
+    private void hold(String name, Tenant tenant, long bytes, int slowSeconds) {
+        UnsentMemory.Client client = new UnsentMemory.Client() {
+            @Override
+            public long promptNanos() {
+                return slowSeconds == 0 ? Long.MAX_VALUE / 2 : NOW - slowSeconds * GRACE_NANOS;
+            }
+
+            @Override
+            public void evict() {
+                evicted.add(name);
+            }
+        };
+        memory.set(client, tenant, bytes, NOW);
+    }
+
+    @Test
+    void aSlowClientStaysWhileThereIsRoom() {
+        hold("slow", ANN, 799, 50);
+        memory.relieve(NOW);
+        assertThat(evicted).isEmpty();
+        assertThat(memory.hasRoom(ANN)).isTrue();
+    }
+
+    @Test
+    void theSlowestClientsOfTheHeaviestTenantGoFirst() {
+        hold("light", BOB, 200, 50);
+        hold("prompt", ANN, 400, 0);
+        hold("slow", ANN, 100, 2);
+        hold("slower", ANN, 100, 3);
+        hold("slowest", ANN, 100, 4);
+
+        memory.relieve(NOW);
+
+        assertThat(evicted).containsExactly("slowest", "slower");
+        assertThat(memory.usedBytes()).isEqualTo(700);
+    }
+
+    @Test
+    void aHeavyTenantThatReadsIsPausedAndNotClosed() {
+        hold("light", BOB, 50, 50);
+        hold("prompt", ANN, 750, 0);
+
+        memory.relieve(NOW);
+        assertThat(evicted).isEmpty();
+        assertThat(memory.hasRoom(ANN)).isFalse();
+        assertThat(memory.hasRoom(BOB)).isTrue();
+
+        memory.relieve(NOW + 3 * GRACE_NANOS);
+        assertThat(evicted).containsExactly("light");
+    }
+
+    @Test
+    void answersThatWereUnderWayCannotExceedTheBudgetByMoreThanHalf() {
+        hold("light", BOB, 50, 50);
+        for (int i = 0; i < 10_000; i++) {
+            hold("greedy", ANN, 100, 0);
+            assertThat(memory.usedBytes()).isLessThanOrEqualTo(1200);
+        }
+        assertThat(evicted).containsOnly("greedy");
+    }
+}

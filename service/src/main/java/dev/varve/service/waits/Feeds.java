@@ -1,0 +1,274 @@
+package dev.varve.service.waits;
+
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.redis.Audience;
+import dev.varve.service.waits.Feed.Event;
+import dev.varve.service.waits.Topics.Topic;
+import dev.varve.storage.Changes;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteVisitor;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Shares the follower's thread and the event loops between the {@linkplain Feed feeds}. The log is read once for all of
+ * them. Each feed with work then gets one turn in each round. A feed that falls behind reads the log by itself until it
+ * has caught up, so it loses nothing, and delays no other feed.
+ *
+ * <p>Belongs to the follower's thread, except for {@link #receivers}.
+ */
+final class Feeds implements Audience {
+
+    private static final Logger logger = LoggerFactory.getLogger(Feeds.class);
+
+    /** The connections of a server without users share so many feeds, so that a message is matched only so often. */
+    static final int CONNECTION_FEEDS = 16;
+
+    /** A feed that has so many bytes of events takes no further write. */
+    private static final int EVENT_BYTES_MAX = 1 << 20;
+
+    private static final int TURN_BYTES = 256 << 10;
+    private static final int TURN_WRITES = 1024;
+
+    /** So many comparisons of bytes count as one step of a command. */
+    private static final int STEP_BYTES = 64;
+
+    /** What a feed with work holds and waits for. */
+    private static final class Progress {
+
+        /** Its part of {@link Feeds#underWay} for the next turn. */
+        long grantedBytes;
+
+        boolean awaitsGrant;
+
+        /** The revision up to which a feed that is behind has got its events; -1 if it keeps up. */
+        long position = -1;
+
+        @Nullable
+        Changes reader;
+
+        /** Its part of {@link Feeds#rereading}. */
+        long readBytes;
+    }
+
+    private final Topics topics;
+    private final int databases;
+    private final LogFollower follower;
+    private final BiConsumer<Feed, String> lost;
+    private final Map<Tenant, Feed> all = new ConcurrentHashMap<>();
+    private final Map<Feed, Progress> working = new LinkedHashMap<>();
+    private final WriteVisitor router;
+
+    /** The deliveries that the threads of the subscribers have not made yet. */
+    private final FairBudget underWay = new FairBudget(1 << 20, 1 << 20);
+
+    /** The records and events of the feeds that read the log by themselves. */
+    private final FairBudget rereading = new FairBudget(8 << 20, 8 << 20);
+
+    /** @param lost disconnects the subscribers of a feed that has missed messages, with a reason */
+    Feeds(Topics topics, int databases, LogFollower follower, BiConsumer<Feed, String> lost) {
+        this.topics = topics;
+        this.databases = databases;
+        this.follower = follower;
+        this.lost = lost;
+        this.router = new EventRouter(topics, databases, all.values(), () -> follower.position() + 1, this::offer);
+    }
+
+    /** Takes the writes that the follower reads. */
+    WriteVisitor router() {
+        return router;
+    }
+
+    /** Returns the feed for a user's subscriptions. A new one gets events once it is {@linkplain #update updated}. */
+    Feed of(String user, Tenant tenant) {
+        long connection = tenant.connection() == 0 ? 0 : 1 + Math.floorMod(tenant.connection(), CONNECTION_FEEDS);
+        Tenant owner = new Tenant(user, connection);
+        Feed feed = all.get(owner);
+        return feed == null ? new Feed(owner, topics) : feed;
+    }
+
+    /** Called after the subscriptions of a feed have changed. */
+    void update(Feed feed) {
+        if (!feed.isEmpty()) {
+            all.put(feed.tenant, feed);
+            return;
+        }
+        all.remove(feed.tenant, feed);
+        feed.dropMessages();
+        Progress progress = working.get(feed);
+        if (progress != null) {
+            keepUp(progress);
+        }
+    }
+
+    /** Runs a task in a turn of a feed, after the messages that the log has so far. */
+    void after(Feed feed, Consumer<Deliveries> task) {
+        feed.after(follower.position(), task);
+        progress(feed);
+    }
+
+    /** Gives all feeds a message that is not in the log. */
+    void announce(Message message) {
+        for (Feed feed : all.values()) {
+            feed.announce(follower.position(), message);
+            progress(feed);
+        }
+    }
+
+    private Progress progress(Feed feed) {
+        return working.computeIfAbsent(feed, absent -> new Progress());
+    }
+
+    private void offer(Feed feed, Event event) {
+        Progress progress = progress(feed);
+        if (progress.position < 0 && feed.eventBytes() > EVENT_BYTES_MAX && feed.beginsWrite(event.revision())) {
+            progress.position = event.revision() - 1;
+        } else if (progress.position < 0) {
+            feed.add(event);
+        }
+    }
+
+    // ---- Turns ----
+
+    /** Returns whether a feed has work, although it may have to wait for memory. */
+    boolean hasWork() {
+        return !working.isEmpty();
+    }
+
+    /** Gives each feed with work one turn. */
+    void serve() {
+        boolean again = false;
+        for (Feed feed : List.copyOf(working.keySet())) {
+            Progress progress = progress(feed);
+            boolean hadTurn = false;
+            try {
+                boolean ready = readOn(feed, progress) && !feed.isHeldUp();
+                hadTurn = (ready || progress.grantedBytes > 0) && takeTurn(feed, progress); // Returns an unused grant.
+            } catch (StoreException e) {
+                lost.accept(feed, "it is behind, and cannot read the log: " + e.getMessage());
+            } catch (RuntimeException | Error e) { // Such as a lack of memory. The other feeds must be served.
+                logger.error("Unexpected error while serving subscribers", e);
+                lost.accept(feed, "its messages were lost after an unexpected error");
+            }
+            if (feed.hasMessages() || feed.hasTasks() || progress.position >= 0 || progress.awaitsGrant) {
+                again |= hadTurn;
+            } else {
+                underWay.release(feed.tenant, progress.grantedBytes);
+                rereading.release(feed.tenant, progress.readBytes);
+                working.remove(feed);
+            }
+        }
+        if (again) {
+            follower.execute(() -> {});
+        }
+    }
+
+    /** Returns false if the feed must wait for earlier deliveries. */
+    private boolean takeTurn(Feed feed, Progress progress) {
+        long wanted = Math.clamp(feed.nextBytes(), TURN_BYTES, underWay.capacity());
+        long granted = progress.grantedBytes;
+        if (granted == 0 && (progress.awaitsGrant || !underWay.tryTake(feed.tenant, wanted))) {
+            awaitGrant(feed, progress, wanted);
+            return false;
+        }
+        long bytes = granted == 0 ? wanted : granted;
+        progress.grantedBytes = 0;
+        Deliveries out = new Deliveries();
+        try {
+            long revision = progress.position < 0 ? Long.MAX_VALUE : progress.position;
+            feed.takeTurn(out, bytes, bytes == underWay.capacity(), revision);
+        } finally {
+            long used = Math.min(bytes, out.bytes());
+            underWay.release(feed.tenant, bytes - used);
+            out.send(() -> underWay.release(feed.tenant, used));
+        }
+        return true;
+    }
+
+    private void awaitGrant(Feed feed, Progress progress, long bytes) {
+        if (!progress.awaitsGrant) {
+            progress.awaitsGrant = true;
+            var _ = underWay.await(
+                    feed.tenant,
+                    bytes,
+                    () -> follower.execute(() -> {
+                        progress.awaitsGrant = false;
+                        progress.grantedBytes = bytes;
+                    }));
+        }
+    }
+
+    // ---- Feeds that are behind ----
+
+    /** Reads further writes for a feed that is behind and has no events. Returns false if it must wait for memory. */
+    private boolean readOn(Feed feed, Progress progress) {
+        if (progress.position < 0 || feed.hasMessages()) {
+            return true;
+        }
+        rereading.release(feed.tenant, progress.readBytes);
+        progress.readBytes = 0;
+        Changes reader = progress.reader == null ? follower.changes(progress.position) : progress.reader;
+        progress.reader = reader;
+        long bytes = Math.clamp(reader.bytesAhead(), EVENT_BYTES_MAX, rereading.capacity());
+        if (!rereading.tryTake(feed.tenant, bytes)) {
+            return false;
+        }
+        progress.readBytes = bytes;
+        WriteVisitor own = new EventRouter(topics, databases, List.of(feed), () -> reader.position() + 1, Feed::add);
+        long end = Math.min(follower.position(), progress.position + TURN_WRITES);
+        boolean more = true;
+        while (more && reader.position() < end) {
+            more = reader.visitNext(own) && feed.eventBytes() < EVENT_BYTES_MAX && reader.bytesAhead() <= bytes;
+        }
+        reader.pause();
+        progress.position = reader.position();
+        if (progress.position >= follower.position()) {
+            keepUp(progress);
+        }
+        return true;
+    }
+
+    private static void keepUp(Progress progress) {
+        if (progress.reader != null) {
+            progress.reader.close();
+        }
+        progress.reader = null;
+        progress.position = -1;
+    }
+
+    /** Closes the readers. The follower's thread must have ended. */
+    void close() {
+        working.values().forEach(Feeds::keepUp);
+    }
+
+    // ---- For PUBLISH ----
+
+    /** Leaves out the patterns of users who do not get the message. They cost nothing, and stay secret. */
+    @Override
+    public long receivers(byte[] channel, byte[] message, boolean sharded, IntConsumer spend) {
+        spend.accept(1);
+        Topic exact =
+                topics.find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, Names.of(channel));
+        long sum = exact == null ? 0 : exact.count();
+        if (sharded || topics.all(SubscriptionKind.PATTERN).isEmpty()) {
+            return sum;
+        }
+        for (Feed feed : all.values()) {
+            int weight = feed.weight();
+            if (weight > 0 && EventRouter.mayRead(topics, feed, channel, message)) {
+                spend.accept(weight * (1 + channel.length / STEP_BYTES));
+                sum += feed.matches(channel);
+            }
+        }
+        return sum;
+    }
+}
