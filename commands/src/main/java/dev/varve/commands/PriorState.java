@@ -39,6 +39,9 @@ final class PriorState implements ReadCosts {
     /** A slow run holds its keys and a thread, so it may compute only so long. One script may add its limit. */
     private static final int COMPUTE_SECONDS_MAX = 30;
 
+    /** Its reads may take so much longer. The time in a cursor counts as such, also if its rows are in memory. */
+    private static final int READ_SECONDS_MAX = 90;
+
     /** A slow run reads the clock after so many steps. */
     private static final int CLOCK_STEPS = 10_000;
 
@@ -575,14 +578,14 @@ final class PriorState implements ReadCosts {
     }
 
     private void requireTime() {
-        long nanos = state.nanos() - diskNanos;
+        long nanos = state.nanos() - Math.min(diskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
         computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
         long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
         if (excessNanos > 0 && !command.command.has(operation -> operation.extraNanos() >= excessNanos)) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the write has computed for more than " + COMPUTE_SECONDS_MAX
-                            + " s, which is the limit; nothing was written. Send it in parts");
+                    "the write has computed for more than " + COMPUTE_SECONDS_MAX + " s, which is the limit beside "
+                            + READ_SECONDS_MAX + " s for reads; nothing was written. Send it in parts");
         }
     }
 

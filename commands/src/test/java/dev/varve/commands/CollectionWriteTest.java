@@ -398,6 +398,22 @@ final class CollectionWriteTest {
     }
 
     @Test
+    void aRunThatOnlyReadsEndsToo() {
+        int[] seconds = {0};
+        Answer answer = change(view -> {
+            PriorState prior = ((WriteView) view).prior();
+            for (; seconds[0] < 1000; seconds[0]++) {
+                view.spend(1_000_000);
+                prior.beforeDisk();
+                log.nanos += 1_000_000_000;
+                prior.afterDisk();
+            }
+        });
+        assertRefused(answer, "90 s for reads");
+        assertThat(seconds[0]).isEqualTo(121);
+    }
+
+    @Test
     void aRunMayComputeForThirtySeconds() {
         int[] seconds = {0};
         Answer answer = change(view -> {
