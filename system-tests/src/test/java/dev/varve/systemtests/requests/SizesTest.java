@@ -8,6 +8,7 @@ import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.systemtests.requests.Wire.Answer;
+import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -85,7 +86,7 @@ class SizesTest {
     private Nodes nodes;
     private List<String> targets;
     private Thread other;
-    private int turn;
+    private int turn = Seeds.offset(2);
     private double term;
 
     /** What is sent for a row, on a connection of its own. */
