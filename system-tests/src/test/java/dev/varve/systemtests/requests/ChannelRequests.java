@@ -9,6 +9,7 @@ final class ChannelRequests {
             READ pubsub numsub <$key>
             READ pubsub shardnumsub $key
             LOGIN pubsub channels $text
+            LOGIN pubsub channels
             LOGIN pubsub shardchannels
             LOGIN pubsub numpat
             LOGIN pubsub help

@@ -1,7 +1,9 @@
 package dev.varve.systemtests.requests;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.EOFException;
@@ -11,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -24,9 +27,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -36,6 +42,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * row says so. Keys outside the user's prefix appear in no answer and no count, and do not change.
  */
 @Tag("proof")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RightsTest {
 
@@ -46,6 +53,17 @@ class RightsTest {
 
     /** The requests make at most so many keys under {@code app/}. */
     private static final int OWN_KEYS_MAX = 20;
+
+    /**
+     * More keys than one {@code SCAN} looks at, and than {@code RANDOMKEY}, {@code DBSIZE} or {@code INFO} count.
+     * {@link Transcript#REPEATS} scans of them exceed the limit of a transaction or script.
+     */
+    private static final int CROWD_KEYS = 110_000;
+
+    private static final int BATCH_KEYS = 10_000;
+
+    /** So many names of 4,000 bytes exceed what a node reports for {@code PUBSUB}. */
+    private static final int CROWD_CHANNELS = 270;
 
     private static final Input OWN = Input.under("app/");
     private static final Input FOREIGN = Input.under("other/");
@@ -302,6 +320,68 @@ class RightsTest {
                 .filter(row::has)
                 .allMatch(placeholder -> IntStream.range(0, row.repeats(placeholder) ? input.repeats() : 1)
                         .allMatch(i -> input.fill(placeholder, i).startsWith("app/")));
+    }
+
+    /** Runs last, because it leaves many keys. */
+    @Test
+    @Order(Integer.MAX_VALUE)
+    void answersAreTheSameBesideKeysAndChannelsThatExceedEachLimit() throws IOException {
+        asRoot("DELETE /v1/keys?all=true", "");
+        Map<String, String> alone = answers();
+
+        plant();
+        for (int first = 0; first < CROWD_KEYS; first += BATCH_KEYS) {
+            asRoot(
+                    "POST /batchput",
+                    IntStream.range(first, first + BATCH_KEYS)
+                            .mapToObj(i -> "\"other/" + i + "\":\"1\"")
+                            .collect(Collectors.joining(",", "{", "}")));
+        }
+        String stranger = addUser("/v1/users/stranger", "{\"read\":\"other/\"}");
+        List<String> names = ClusterProcesses.NAMES;
+        try (Wire _ = crowd(names.get(0), stranger, "SUBSCRIBE");
+                Wire _ = crowd(names.get(1), stranger, "SSUBSCRIBE");
+                Wire _ = crowd(names.get(2), stranger, "PSUBSCRIBE");
+                Wire atLeader = login(ways.getFirst(), stranger)) {
+            assertThat(atLeader.call("PSUBSCRIBE", "*").isError()).isFalse();
+            answers().forEach((request, answer) -> {
+                if (!answer.equals(alone.get(request))) {
+                    faults.add("%s gets %.300s instead of %.300s".formatted(request, answer, alone.get(request)));
+                }
+            });
+        }
+    }
+
+    private Wire crowd(String node, String secret, String command) throws IOException {
+        Wire wire = login(new Way(node, null), secret);
+        List<String> words = new ArrayList<>(List.of(command));
+        IntStream.range(0, CROWD_CHANNELS).forEach(i -> words.add("other/" + i + "x".repeat(4000)));
+        wire.send(Wire.command(words));
+        for (int i = 0; i < CROWD_CHANNELS; i++) {
+            assertThat(wire.reply().text()).doesNotStartWith("-");
+        }
+        return wire;
+    }
+
+    /** Returns what a reader gets from the leader, and a writer from a follower. Each starts with the same keys. */
+    private Map<String, String> answers() throws IOException {
+        Map<String, String> all = new LinkedHashMap<>();
+        for (User user : List.of(User.READER, User.MONITORING_WRITER)) {
+            asRoot("DELETE /v1/keys?prefix=app/", "");
+            asRoot("POST /batchput", "{\"app/a\":\"1\",\"app/b\":\"2\",\"app/key\":\"3\"}");
+            boolean writes = user != User.READER;
+            Way way = writes ? ways.getLast() : ways.getFirst();
+            try (Transcript transcript = new Transcript(nodes, way.node, requireNonNull(secret(user)), writes)) {
+                for (Row row : Requests.part(writes ? 1 : 0)) {
+                    transcript.add(row, OWN);
+                    if (row.has("$key") || row.has("$prefix")) {
+                        transcript.add(row, row.has("$other") ? OWN.withOther("other/second") : FOREIGN);
+                    }
+                }
+                transcript.answers().forEach((request, answer) -> all.put(user + ": " + request, answer));
+            }
+        }
+        return all;
     }
 
     /** Each request comes through a connection that the user has used until a moment ago. */

@@ -99,7 +99,8 @@ record Row(Need need, String line, @Nullable String body) {
         return List.of(head.getBytes(ISO_8859_1), content.getBytes(ISO_8859_1));
     }
 
-    private List<String> words(Input input) {
+    /** Returns the words of a Redis command. */
+    List<String> words(Input input) {
         Matcher group = GROUP.matcher(line);
         List<String> words = new ArrayList<>();
         add(words, group.matches() ? group.group(1) : line, input, 0);
