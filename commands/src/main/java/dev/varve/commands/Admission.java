@@ -1,12 +1,15 @@
 package dev.varve.commands;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
 
-/** Counts the commands in flight and enforces their limits. Guarded by the sequencer's lock. */
+/** Counts the commands in flight, and shares their limits between tenants. Guarded by the sequencer's lock. */
 final class Admission {
 
-    private final SequencerLimits limits;
     private final ValueMemory values;
+    private final FairBudget commandBudget;
+    private final FairBudget byteBudget;
     private int commands;
     private long bytes;
 
@@ -14,24 +17,32 @@ final class Admission {
     private volatile boolean crowded;
 
     Admission(SequencerLimits limits, ValueMemory values) {
-        this.limits = limits;
         this.values = values;
+        this.commandBudget = new FairBudget(limits.maxCommands(), limits.maxCommands() / 8);
+        this.byteBudget = new FairBudget(limits.maxBytes(), limits.maxBytes() / 8);
     }
 
     /** Admits a command, or returns false if it would exceed a limit. */
-    boolean enter(long sizeBytes) {
-        boolean fits = commands < limits.maxCommands() && bytes + sizeBytes <= limits.maxBytes();
-        if (commands > 0 && !fits) {
+    boolean enter(PendingCommand command) {
+        Tenant tenant = command.tenant();
+        if (!commandBudget.tryTake(tenant, 1)) {
+            return false;
+        } else if (commands == 0) {
+            byteBudget.charge(tenant, command.sizeBytes);
+        } else if (!byteBudget.tryTake(tenant, command.sizeBytes)) {
+            commandBudget.release(tenant, 1);
             return false;
         }
         commands++;
-        bytes += sizeBytes;
+        bytes += command.sizeBytes;
         updateCrowded();
         return true;
     }
 
     /** Releases the share of an admitted command that has been answered. */
     void leave(PendingCommand command) {
+        commandBudget.release(command.tenant(), 1);
+        byteBudget.release(command.tenant(), command.sizeBytes);
         commands--;
         bytes -= command.sizeBytes;
         values.leave(command);
@@ -58,12 +69,13 @@ final class Admission {
         return bytes;
     }
 
-    /** Returns the failure for a command that was not admitted. */
-    StoreException overloaded() {
+    /** Returns the failure for a command that was not admitted. It tells nothing about other tenants. */
+    StoreException overloaded(Tenant tenant) {
         return new StoreException(
                 StoreException.Kind.OVERLOADED,
-                commands + " writes with " + bytes + " bytes are in flight, the limits are " + limits.maxCommands()
-                        + " writes and " + limits.maxBytes()
+                "the sender has " + commandBudget.held(tenant) + " writes with " + byteBudget.held(tenant)
+                        + " bytes in flight, and the node is full. Its limits are " + commandBudget.capacity()
+                        + " writes and " + byteBudget.capacity()
                         + " bytes; try again when some of them have been answered");
     }
 }

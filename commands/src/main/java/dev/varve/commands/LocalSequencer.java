@@ -96,12 +96,17 @@ public final class LocalSequencer implements AutoCloseable {
 
     /** Submits a command; see {@link WriteSequencer#submit}. */
     public void submit(Command command, Durability durability, Consumer<Outcome> callback) {
+        submit(command, durability, WriteSequencer.NO_DEADLINE, callback);
+    }
+
+    /** Submits a command that may wait only until a deadline, on the ticker of the store. */
+    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         int level = command.level();
         if (level > store.state().clusterLevel()) {
             jumpFirst(); // A deadline that was computed before the jump would come too early.
             levelDue.accumulateAndGet(level, Math::max);
         }
-        sequencer.submit(command, durability, callback);
+        sequencer.submit(command, durability, deadlineNanos, callback);
     }
 
     /**

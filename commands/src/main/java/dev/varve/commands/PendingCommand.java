@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
@@ -56,6 +57,9 @@ final class PendingCommand implements WriteCallback {
     private final Durability durability;
     final Consumer<Outcome> callback;
     final long sizeBytes;
+
+    /** When the sender gives up, on the ticker of the store; or {@link WriteSequencer#NO_DEADLINE}. */
+    private final long deadlineNanos;
 
     /** The ranges that this command may delete. They grow only between its runs. */
     List<KeyRange> ranges;
@@ -158,11 +162,13 @@ final class PendingCommand implements WriteCallback {
             Command command,
             @Nullable RequestRecord note,
             Durability durability,
+            long deadlineNanos,
             Consumer<Outcome> callback,
             boolean crowded) {
         this.sequencer = sequencer;
         this.command = command;
         this.durability = durability;
+        this.deadlineNanos = deadlineNanos;
         this.callback = callback;
         this.sizeBytes = command.sizeBytes();
         this.ranges = command.ranges();
@@ -170,13 +176,28 @@ final class PendingCommand implements WriteCallback {
         this.usersRevision = command.sender().usersRevision();
         this.times = hasOperations() ? new Times(state.clusterMicros(), state.wallMicros()) : null;
         this.huge = sizeBytes >= (crowded ? LARGE_BYTES : HUGE_BYTES);
-        this.valueShare = hasOperations() || huge ? new ValueMemory.Share() : null;
+        this.valueShare = hasOperations() || huge ? new ValueMemory.Share(tenant()) : null;
         if (takesRoom() && command.increments() > REMEMBERED_COUNTERS_MAX) {
             throw new StoreException(
                     StoreException.Kind.INVALID_ARGUMENT,
                     "a request with an Idempotency-Key has " + command.increments() + " increments, the limit is "
                             + REMEMBERED_COUNTERS_MAX);
         }
+    }
+
+    /** Whose share of memory and threads the command uses. */
+    Tenant tenant() {
+        return command.sender().tenant();
+    }
+
+    /** Returns the failure of a command whose deadline has passed, or null. */
+    @Nullable
+    StoreException ifLate(StateReader state) {
+        return deadlineNanos == WriteSequencer.NO_DEADLINE || state.nanos() - deadlineNanos <= 0
+                ? null
+                : new StoreException(
+                        StoreException.Kind.OVERLOADED,
+                        "the write has waited for other commands until its deadline; nothing was written");
     }
 
     boolean hasOperations() {

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import java.util.ArrayList;
@@ -48,7 +49,7 @@ final class Prefetch {
         try {
             for (int from = step; from < keys.size(); from += step) {
                 List<byte[]> part = keys.subList(from, Math.min(keys.size(), from + step));
-                pool.execute(() -> read(pending, state, part, withValue));
+                pool.execute(new ThreadShare.Task(pending.tenant(), () -> read(pending, state, part, withValue)));
             }
         } catch (RejectedExecutionException e) {
             // The run reads these keys itself.

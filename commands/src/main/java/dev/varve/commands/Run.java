@@ -3,8 +3,8 @@ package dev.varve.commands;
 import dev.varve.commands.PriorState.Need;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.ThreadShare;
 import dev.varve.commands.operations.WrongType;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
@@ -93,7 +93,15 @@ final class Run {
     /** Returns the share of the read pool in which a slow run must stay, or null. */
     @Nullable
     ThreadShare share() {
-        return ThreadShare.of(command.operations());
+        return Operation.shareOf(command.operations());
+    }
+
+    /** Returns whether the thread of this slow run may make another one, without passing a different user's work. */
+    boolean passesThreadTo(Run next) {
+        ThreadShare share = share();
+        return share == next.share()
+                && (share == null || !share.isAwaited())
+                && pending.tenant().user().equals(next.pending.tenant().user());
     }
 
     void fail(StoreException failure) {

@@ -2,6 +2,8 @@ package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.SequencedSet;
@@ -12,56 +14,74 @@ import org.jspecify.annotations.Nullable;
  * log makes of large writes. A command such as a rename is short, but holds a whole value until it is answered.
  *
  * <p>A command takes memory as it finds that it needs some. If there is none, the command drops its values and waits
- * until there is enough for any command. So no command waits for memory while it holds some. Thread-safe.
+ * for its tenant's turn. So no command waits for memory while it holds some. It first waits for some times what it has
+ * lacked, which the reserve of the budget may serve. The next time it waits for enough for any command. Thread-safe.
  */
 final class ValueMemory {
 
     /** So much counts as part of the command itself. */
     private static final int FREE_BYTES = 1 << 10;
 
-    private final long capacityBytes;
+    /** A value that was read is usually written again, with the copies of the log. */
+    private static final int FIRST_WAIT_FACTOR = 2 + PendingCommand.LOG_COPIES;
 
     /** The most that is counted for one command, so that every command fits. */
     private final long commandBytesMax;
 
+    /** Changed only under the lock of this object, so its callbacks run under that lock, too. */
+    private final FairBudget budget;
+
+    /** The commands whose wait is over, and that the sequencer has not taken yet. */
     @GuardedBy("this")
-    private long usedBytes;
+    private final SequencedSet<PendingCommand> granted = new LinkedHashSet<>();
 
-    @GuardedBy("this")
-    private final SequencedSet<PendingCommand> waiting = new LinkedHashSet<>();
+    /** Whether {@link #granted} has commands, for callers that need not take the lock otherwise. */
+    private volatile boolean hasGranted;
 
-    /** Whether {@link #waiting} has commands, for callers that need not take the lock otherwise. */
-    private volatile boolean awaited;
-
-    /** What one command holds. */
+    /** What one command holds. Guarded by the memory. */
     static final class Share {
 
-        /** Written under the lock of the memory. */
+        private final Tenant tenant;
+
+        /** Also read without the lock. */
         private volatile long bytes;
 
-        /** Guarded by the memory. A slow run may go on after its command was answered. */
+        /** A slow run may go on after its command was answered. */
         private boolean ended;
+
+        /** What the command last asked for in vain. */
+        private long lackedBytes;
+
+        /** The command's latest wait; null if it has never waited. */
+        private FairBudget.@Nullable Waiter waiter;
+
+        Share(Tenant tenant) {
+            this.tenant = tenant;
+        }
     }
 
     ValueMemory(long capacityBytes, ValueLimits limits) {
         this.commandBytesMax = 2L * limits.writeBytesMax();
-        this.capacityBytes = Math.max(capacityBytes, commandBytesMax);
+        long capacity = Math.max(capacityBytes, commandBytesMax);
+        this.budget = new FairBudget(capacity, capacity / 4);
     }
 
-    /** Lets a command hold at least so many bytes. Returns false if they are not free, or if others wait. */
+    /** Lets a command hold at least so many bytes. Returns false if it has to wait for them. */
     boolean tryHold(Share share, long wanted) {
         long bytes = Math.min(wanted, commandBytesMax);
         if (bytes <= FREE_BYTES) {
             return true;
         }
         synchronized (this) {
-            if (bytes <= share.bytes) {
+            long held = share.bytes;
+            if (bytes <= held) {
                 return true;
             }
-            if (share.ended || awaited || usedBytes - share.bytes + bytes > capacityBytes) {
+            if (share.ended || !budget.tryTake(share.tenant, bytes - held)) {
+                share.lackedBytes = bytes;
                 return false;
             }
-            set(share, bytes);
+            share.bytes = bytes;
             return true;
         }
     }
@@ -71,31 +91,36 @@ final class ValueMemory {
         Share share = command.valueShare;
         if (share != null && share.bytes > bytes) {
             synchronized (this) {
-                set(share, Math.min(share.bytes, bytes));
+                shrink(share, bytes);
             }
         }
     }
 
     /** Frees all that a command holds, and queues it. */
     synchronized void await(PendingCommand command) {
-        set(Objects.requireNonNull(command.valueShare), 0);
-        waiting.add(command);
-        awaited = true;
+        Share share = Objects.requireNonNull(command.valueShare);
+        shrink(share, 0);
+        long bytes = share.waiter == null
+                ? Math.min(commandBytesMax, FIRST_WAIT_FACTOR * share.lackedBytes)
+                : commandBytesMax;
+        share.waiter = budget.await(share.tenant, bytes, () -> grant(command, share, bytes));
     }
 
-    /** Gives the first waiting command all that it can need, and returns it; null if that is not free yet. */
+    private synchronized void grant(PendingCommand command, Share share, long bytes) {
+        share.bytes = bytes;
+        granted.add(command);
+        hasGranted = true;
+    }
+
+    /** Returns a command that has got the memory for which it waited, or null. */
     @Nullable
-    PendingCommand grant() {
-        if (!awaited) {
+    PendingCommand pollGranted() {
+        if (!hasGranted) {
             return null;
         }
         synchronized (this) {
-            if (waiting.isEmpty() || usedBytes + commandBytesMax > capacityBytes) {
-                return null;
-            }
-            PendingCommand next = waiting.removeFirst();
-            awaited = !waiting.isEmpty();
-            set(Objects.requireNonNull(next.valueShare), commandBytesMax);
+            PendingCommand next = granted.isEmpty() ? null : granted.removeFirst();
+            hasGranted = !granted.isEmpty();
             return next;
         }
     }
@@ -105,29 +130,38 @@ final class ValueMemory {
         Share share = command.valueShare;
         if (share != null) {
             synchronized (this) {
-                set(share, 0);
                 share.ended = true;
-                awaited = awaited && !(waiting.remove(command) && waiting.isEmpty());
+                if (share.waiter != null && !budget.cancel(share.waiter)) {
+                    granted.remove(command);
+                }
+                shrink(share, 0);
             }
         }
     }
 
     /** Counts copies that the log holds after their command may have been answered. Negative when it frees them. */
     synchronized void count(long bytes) {
-        usedBytes += bytes;
+        if (bytes < 0) {
+            budget.release(Tenant.SYSTEM, -bytes);
+        } else {
+            budget.charge(Tenant.SYSTEM, bytes);
+        }
     }
 
     long capacityBytes() {
-        return capacityBytes;
+        return budget.capacity();
     }
 
-    synchronized long usedBytes() {
-        return usedBytes;
+    long usedBytes() {
+        return budget.used();
     }
 
     @GuardedBy("this")
-    private void set(Share share, long bytes) {
-        usedBytes += bytes - share.bytes;
-        share.bytes = bytes;
+    private void shrink(Share share, long bytes) {
+        long freed = share.bytes - bytes;
+        if (freed > 0) {
+            share.bytes = bytes;
+            budget.release(share.tenant, freed);
+        }
     }
 }

@@ -84,7 +84,7 @@ final class WaitingCommands {
     /** Returns the next command that has nothing to wait for any more, or null. */
     @Nullable
     PendingCommand poll() {
-        PendingCommand granted = ready.isEmpty() ? memory.grant() : null;
+        PendingCommand granted = ready.isEmpty() ? memory.pollGranted() : null;
         if (granted != null) {
             wake(granted);
         }

@@ -2,7 +2,8 @@ package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.PendingCommand.Follower;
-import dev.varve.commands.operations.ThreadShare;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
@@ -59,6 +60,9 @@ public final class WriteSequencer {
 
     /** A command whose runs are stopped or dropped so often fails. */
     static final int RUNS_MAX = 32;
+
+    /** The deadline of a command that may wait for any time. */
+    public static final long NO_DEADLINE = Long.MIN_VALUE;
 
     private final StateReader state;
     private final Executor pool;
@@ -124,13 +128,9 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private final List<PendingCommand> heldBack = new ArrayList<>();
 
-    /** Whether the holder of the lock has just ended a slow run, and can make the next one. */
+    /** The slow run that the holder of the lock has just ended, so that it can make the next one; or null. */
     @GuardedBy("lock")
-    private boolean takesRun;
-
-    /** The share of the pool to which that thread belongs, or null. */
-    @GuardedBy("lock")
-    private @Nullable ThreadShare takerShare;
+    private @Nullable Run endedRun;
 
     @GuardedBy("lock")
     private @Nullable Run takenRun;
@@ -173,11 +173,28 @@ public final class WriteSequencer {
      * @param callback called once with the outcome, possibly before this method returns
      */
     public void submit(Command command, Durability durability, Consumer<Outcome> callback) {
+        submit(command, durability, NO_DEADLINE, callback);
+    }
+
+    /**
+     * Submits a command that fails, without a run, if it has waited beyond a deadline. So commands that nobody awaits
+     * any more keep no thread busy.
+     *
+     * @param deadlineNanos on the ticker of the store
+     */
+    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         PendingCommand pending;
         do {
             try {
                 pending = new PendingCommand(
-                        this, state, command, requests.note(command), durability, callback, admission.isCrowded());
+                        this,
+                        state,
+                        command,
+                        requests.note(command),
+                        durability,
+                        deadlineNanos,
+                        callback,
+                        admission.isCrowded());
                 pending.encodeEarly(proposer);
                 if (command.operations().size() > 1) {
                     state.keys().expect(command.keys());
@@ -207,9 +224,9 @@ public final class WriteSequencer {
             settle();
             if (suspended != null) {
                 outbox.tellLater(pending, new Outcome.Failed(suspended));
-            } else if (!admission.enter(pending.sizeBytes)) {
+            } else if (!admission.enter(pending)) {
                 missesKeys = false; // Refused commands should not keep the disk busy.
-                outbox.tellLater(pending, new Outcome.Failed(admission.overloaded()));
+                outbox.tellLater(pending, new Outcome.Failed(admission.overloaded(pending.tenant())));
             } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
             } else {
@@ -376,7 +393,8 @@ public final class WriteSequencer {
      */
     @GuardedBy("lock")
     private void decide(PendingCommand pending, boolean own) {
-        if (!users.isPassedBy(pending) && !isAllowed(pending)) {
+        if ((!own && isRefused(pending, pending.ifLate(state)))
+                || (!users.isPassedBy(pending) && !isAllowed(pending))) {
             return;
         }
         Effects plain =
@@ -495,7 +513,14 @@ public final class WriteSequencer {
 
     private PendingCommand systemWrite() {
         return new PendingCommand(
-                this, state, new Write().command(Sender.SYSTEM), null, Durability.MAJORITY, outcome -> {}, false);
+                this,
+                state,
+                new Write().command(Sender.SYSTEM),
+                null,
+                Durability.MAJORITY,
+                NO_DEADLINE,
+                outcome -> {},
+                false);
     }
 
     /** Proposes frames that let some keys expire, or none. Returns why that is not possible, or null. */
@@ -509,8 +534,8 @@ public final class WriteSequencer {
         } catch (StoreException e) {
             return e;
         }
-        if (!admission.enter(0)) {
-            return admission.overloaded();
+        if (!admission.enter(write)) {
+            return admission.overloaded(Tenant.SYSTEM);
         }
         WriteBatch deletes = new WriteBatch();
         expired.keys().addTo(deletes);
@@ -632,9 +657,8 @@ public final class WriteSequencer {
     private void startSlowRun(PendingCommand pending) {
         Run run = newRun(pending, true);
         sheltered = sheltered == null && pending.outrun ? run : sheltered;
-        ThreadShare share = run.share();
         pending.waitsFor(null);
-        if (takesRun && takenRun == null && share == takerShare && (share == null || !share.isAwaited())) {
+        if (endedRun != null && takenRun == null && endedRun.passesThreadTo(run)) {
             takenRun = run;
         } else {
             outbox.add(() -> handToPool(run));
@@ -644,12 +668,13 @@ public final class WriteSequencer {
     private void handToPool(Run first) {
         for (Run run = first; run != null; run = endSlowRun(run)) {
             Run handed = run;
+            Runnable task = new ThreadShare.Task(run.pending.tenant(), () -> runSlowly(handed));
             try {
                 ThreadShare share = run.share();
                 if (share == null) {
-                    pool.execute(() -> runSlowly(handed));
+                    pool.execute(task);
                 } else {
-                    share.execute(pool, () -> runSlowly(handed));
+                    share.execute(pool, task);
                 }
                 return;
             } catch (RejectedExecutionException e) {
@@ -662,7 +687,10 @@ public final class WriteSequencer {
     /** Makes a run, and then those of the commands that it frees. So the queue of a hot key drains on one thread. */
     private void runSlowly(Run first) {
         for (Run run = first; run != null; run = endSlowRun(run)) {
-            if (run.pending.waiting) { // Otherwise its epoch has ended while it waited for a thread.
+            StoreException late = run.pending.ifLate(state);
+            if (late != null) {
+                run.fail(late);
+            } else if (run.pending.waiting) { // Otherwise its epoch has ended while it waited for a thread.
                 run.run();
             }
         }
@@ -675,8 +703,7 @@ public final class WriteSequencer {
         lock.lock();
         try {
             settle();
-            takesRun = true;
-            takerShare = run.share();
+            endedRun = run;
             if (run == sheltered) {
                 sheltered = null;
                 for (PendingCommand held : heldBack) {
@@ -693,7 +720,7 @@ public final class WriteSequencer {
             }
             settle();
             next = takenRun;
-            takesRun = false;
+            endedRun = null;
             takenRun = null;
             actions = outbox.take();
         } finally {

@@ -24,7 +24,6 @@ import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
@@ -321,7 +320,7 @@ final class CollectionWriteTest {
         }
         result(new Operation.Set(bytes("overdue"), ONE, Expiry.in(5)));
         log.timeMicros += 5;
-        log.forbidden = (right, key) -> Arrays.equals(key, bytes("hidden"));
+        log.readable = all -> List.of(new KeyRange(null, bytes("h")), new KeyRange(bytes("i"), null));
         List<String> seen = new ArrayList<>();
         change(view -> {
             view.deleteKeys(KeyRange.prefix(bytes("x")));

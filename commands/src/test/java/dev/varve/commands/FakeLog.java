@@ -151,6 +151,8 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
 
     Predicate<KeyRange> forbiddenRanges = range -> false;
 
+    Function<KeyRange, List<KeyRange>> readable = List::of;
+
     long wallAheadMicros;
 
     /** The time of the log. */
@@ -204,6 +206,11 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         return forbidden.test(right, key)
                 ? new StoreException(StoreException.Kind.NOT_ALLOWED, "may not " + right)
                 : null;
+    }
+
+    @Override
+    public List<KeyRange> readable(Sender sender, KeyRange range) {
+        return readable.apply(range);
     }
 
     @Override

@@ -130,11 +130,11 @@ class SlowClientTest {
             assertThat(patient.exchange(put("modest", "x".repeat(MIB))).status())
                     .isEqualTo(200);
             Answer answer =
-                    late.exchange(head("PUT /put?key=b&timeout=200ms", "Content-Length: " + 2 * MIB + "\r\n") + "x");
+                    late.exchange(head("PUT /put?key=b&timeout=200ms", "Content-Length: " + 3 * MIB + "\r\n") + "x");
             assertThat(answer.status()).isEqualTo(503);
             assertThat(answer.text()).contains("\"code\":\"overloaded\"");
             assertThat(answer.header("retry-after")).isNotEmpty();
-            patient.send(put("patient", "x".repeat(2 * MIB)));
+            patient.send(put("patient", "x".repeat(3 * MIB)));
             awaitMetric(running, "varve_requests_waiting_for_memory", 1);
             // A closed connection releases its memory, so the next request in the queue continues.
             holders.get(0).close();

@@ -33,7 +33,8 @@ final class ItemsRead {
     }
 
     private void readWith(long memoryBytes) {
-        reader.withMemory(memoryBytes, () -> reading.pool.run(reader, () -> read(memoryBytes)));
+        reader.withMemory(
+                memoryBytes, () -> reading.pool.run(reading.caller.tenant(), reader, () -> read(memoryBytes)));
     }
 
     /** Reads on a thread that may wait for the disk; returns the next step. */

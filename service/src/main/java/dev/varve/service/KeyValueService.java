@@ -213,7 +213,7 @@ public final class KeyValueService {
                 reading -> reading.whenTimeIsLogged(() -> {
                     ReadableKeys keys =
                             new ReadableKeys(reading, caller.current().user(), reader.ranges(), after);
-                    pool.run(reader, new KeysRead(keys, terms, reader, served::nanos));
+                    pool.run(caller.tenant(), reader, new KeysRead(keys, terms, reader, served::nanos));
                 }));
     }
 

@@ -2,7 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.ThreadShare;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
@@ -70,11 +70,11 @@ final class OperationsRead {
     }
 
     private void inPool(ReadPool.Step step) {
-        ThreadShare share = ThreadShare.of(operations);
+        ThreadShare share = Operation.shareOf(operations);
         if (share == null) { // Scripts run in the pool also if their keys are in memory.
             reader.waitsFor(ReadRequest.Wait.DISK);
         }
-        reading.pool.within(share).run(reader, step);
+        reading.pool.within(share).run(reading.caller.tenant(), reader, step);
     }
 
     private boolean isOneKey() {

@@ -1,86 +1,94 @@
 package dev.varve.service;
 
-import dev.varve.commands.operations.ThreadShare;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs what may wait for the disk, away from the event loops. New work is refused when much is waiting already; work
- * that goes on, the next piece of a range, is always taken, because its answer has begun. Thread-safe.
+ * that goes on, the next piece of a range, is always taken, because its answer has begun. Tenants share the places in
+ * the queue, and each task names its tenant to the threads. Thread-safe.
  */
 public final class ReadPool {
 
     private final Executor threads;
-    private final int queuedMax;
-    private final AtomicInteger queued;
+    private final FairBudget queued;
 
     /**
      * A pool on threads that somebody else starts and stops.
      *
      * @param threads takes any amount of work until it is shut down
-     * @param queuedMax new work that may wait at once
+     * @param queuedMax new work of one tenant that may wait at once
      */
     public ReadPool(Executor threads, int queuedMax) {
-        this(threads, queuedMax, new AtomicInteger());
+        this(threads, new FairBudget(queuedMax, queuedMax / 4));
     }
 
-    private ReadPool(Executor threads, int queuedMax, AtomicInteger queued) {
+    private ReadPool(Executor threads, FairBudget queued) {
         this.threads = threads;
-        this.queuedMax = queuedMax;
         this.queued = queued;
     }
 
     /** Returns this pool for work that may use only a share of its threads; for null, the whole pool. */
     ReadPool within(@Nullable ThreadShare share) {
-        return share == null ? this : new ReadPool(work -> share.execute(threads, work), queuedMax, queued);
+        return share == null ? this : new ReadPool(work -> share.execute(threads, work), queued);
     }
 
     /** Runs new work, unless too much waits already or the server closes: then returns false. */
-    public boolean begin(Runnable work) {
-        if (queued.incrementAndGet() > queuedMax) {
-            queued.decrementAndGet();
+    public boolean begin(Tenant tenant, Runnable work) {
+        if (!queued.tryTake(tenant, 1)) {
             return false;
         }
-        boolean taken = goOn(() -> {
-            queued.decrementAndGet();
+        boolean taken = goOn(tenant, () -> {
+            queued.release(tenant, 1);
             work.run();
         });
         if (!taken) {
-            queued.decrementAndGet();
+            queued.release(tenant, 1);
         }
         return taken;
     }
 
+    /** Runs new work of the node itself. */
+    public boolean begin(Runnable work) {
+        return begin(Tenant.SYSTEM, work);
+    }
+
     /** Runs the next piece of work that has begun, unless the server closes: then returns false. */
-    public boolean goOn(Runnable work) {
+    public boolean goOn(Tenant tenant, Runnable work) {
         try {
-            threads.execute(work);
+            threads.execute(new ThreadShare.Task(tenant, work));
             return true;
         } catch (RejectedExecutionException e) {
             return false;
         }
     }
 
+    /** Runs the next piece of the node's own work. */
+    public boolean goOn(Runnable work) {
+        return goOn(Tenant.SYSTEM, work);
+    }
+
     /** A step of a request that may wait for the disk. */
     interface Step {
-
         /** Returns the next step, for the thread of the request; null to run again after other work. */
         @Nullable
         Runnable run();
     }
 
     /** Runs a step of a request, and then the next one on the thread of the request. A failure ends the request. */
-    void run(ReadRequest request, Step step) {
+    void run(Tenant tenant, ReadRequest request, Step step) {
         Executor suspended = request.suspend();
-        if (!begin(() -> run(request, step, suspended))) {
+        if (!begin(tenant, () -> run(tenant, request, step, suspended))) {
             suspended.execute(() -> request.failed(
                     new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk")));
         }
     }
 
-    private void run(ReadRequest request, Step step, Executor suspended) {
+    private void run(Tenant tenant, ReadRequest request, Step step, Executor suspended) {
         Runnable next;
         try {
             next = step.run();
@@ -90,7 +98,7 @@ public final class ReadPool {
         }
         if (next != null) {
             suspended.execute(next);
-        } else if (!goOn(() -> run(request, step, suspended))) {
+        } else if (!goOn(tenant, () -> run(tenant, request, step, suspended))) {
             suspended.execute(() ->
                     request.failed(new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping")));
         }
@@ -98,6 +106,6 @@ public final class ReadPool {
 
     /** New work that waits for a thread. */
     public int queued() {
-        return queued.get();
+        return (int) queued.used();
     }
 }

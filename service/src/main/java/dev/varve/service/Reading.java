@@ -94,6 +94,7 @@ final class Reading {
         hasTime = true;
         if (overdue.mayNeedTime(micros)) {
             pool.run(
+                    caller.tenant(),
                     request,
                     () -> overdue.needsTime(micros)
                             ? () -> await(done -> served.awaitTime(terms.deadlineNanos(), done), then)

@@ -71,7 +71,7 @@ final class ValueRead {
 
     private void readInPool() {
         reader.waitsFor(ReadRequest.Wait.DISK);
-        reading.pool.run(reader, this::read);
+        reading.pool.run(reading.caller.tenant(), reader, this::read);
     }
 
     /** Returns whether the index has all that the reader needs. */
@@ -130,7 +130,7 @@ final class ValueRead {
         }
         reading.whenTimeIsLogged(
                 deadlineMicros,
-                () -> reading.pool.run(reader, () -> {
+                () -> reading.pool.run(reading.caller.tenant(), reader, () -> {
                     reading.requireTime();
                     live = reading.served.overdue().revision(store, key, reading.terms.consistency());
                     return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);

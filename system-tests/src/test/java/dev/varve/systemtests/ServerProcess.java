@@ -62,7 +62,7 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     /** The same, started in another way. */
-    ServerProcess(Path directory, Launcher launcher, String... arguments) throws IOException {
+    public ServerProcess(Path directory, Launcher launcher, String... arguments) throws IOException {
         this(directory, launcher, "127.0.0.1:" + FreePort.find(), arguments);
     }
 

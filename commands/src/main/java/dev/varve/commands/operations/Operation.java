@@ -1,6 +1,7 @@
 package dev.varve.commands.operations;
 
 import dev.varve.commands.operations.Result.Failure;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.KeyRange;
 import java.math.BigDecimal;
 import java.util.Arrays;
@@ -55,6 +56,16 @@ public interface Operation {
 
     /** Returns the share of the read pool to which the slow runs of the operation are confined, or null. */
     default @Nullable ThreadShare share() {
+        return null;
+    }
+
+    /** Returns the {@link #share} that one of some operations needs, or null. */
+    static @Nullable ThreadShare shareOf(List<Operation> operations) {
+        for (Operation operation : operations) {
+            if (operation.share() != null) {
+                return operation.share();
+            }
+        }
         return null;
     }
 

@@ -3,7 +3,7 @@
  *
  * <p>Everything is charged to a {@link dev.varve.commands.sharing.Tenant}. A {@link
  * dev.varve.commands.sharing.FairBudget} decides who gets more of a resource, and who has to give way. A {@link
- * dev.varve.commands.sharing.FairExecutor} is such a budget of threads. Decision 46 has the reasons.
+ * dev.varve.commands.sharing.ThreadShare} is such a budget of threads. Decision 46 has the reasons.
  */
 @NullMarked
 package dev.varve.commands.sharing;

@@ -1,8 +1,8 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.ThreadShare;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.lua.Supervisor;

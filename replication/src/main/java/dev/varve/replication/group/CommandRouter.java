@@ -5,13 +5,14 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Ticker;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -35,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  * {@linkplain EncodedOperation#needsName needs a name}. Otherwise, or at its deadline, the outcome is reported as
  * unknown.
  *
- * <p>Waiting commands are in order of arrival. Later commands queue behind them. While a slow script holds up the
+ * <p>The commands of a tenant keep their order. Tenants share the places for forwarding, so one that has many commands
+ * does not hold up the others. While a slow script holds up the
  * forwarded commands, commands on other keys may {@linkplain Overtaking overtake}, as they do on the leader.
  *
  * <p>Thread-safe.
@@ -43,13 +45,16 @@ import org.jspecify.annotations.Nullable;
 public final class CommandRouter {
 
     /**
-     * Maximum number of commands forwarded and not yet answered, besides those in spare places. A link carries more, so
-     * Raft's own calls always find room.
+     * Maximum number of commands that one tenant has forwarded without an answer, besides those in spare places. Other
+     * tenants may add a quarter. A link carries more, so Raft's own calls always find room.
      */
     private static final int FORWARDED_MAX = 512;
 
-    private static final long FORWARDED_BYTES_MAX =
-            Math.min(16 << 20, Runtime.getRuntime().maxMemory() / 16);
+    /** A forwarded command takes one place for each so many bytes. */
+    private static final long PLACE_BYTES =
+            Math.min(16 << 20, Runtime.getRuntime().maxMemory() / 16) / FORWARDED_MAX;
+
+    private static final int RESERVED_PLACES = FORWARDED_MAX / 4;
 
     /** More slots than forwarded commands, because a command with an unknown outcome keeps its slot while it waits. */
     private static final int SLOTS = 4 * FORWARDED_MAX;
@@ -84,14 +89,23 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private long arrivals;
 
+    /** The room for {@link #waiting}, in bytes. */
     @GuardedBy("lock")
-    private long waitingBytes;
+    private final FairBudget room = new FairBudget(WAITING_BYTES_MAX, WAITING_BYTES_MAX / 8);
+
+    /** The places for forwarding. Its callbacks run under the lock. */
+    @GuardedBy("lock")
+    private final FairBudget places = new FairBudget(FORWARDED_MAX, RESERVED_PLACES);
+
+    /** The waiting commands that have their places. */
+    @GuardedBy("lock")
+    private final NavigableMap<Long, Routed> placed = new TreeMap<>();
 
     @GuardedBy("lock")
     private final List<Routed> forwarded = new ArrayList<>();
 
     @GuardedBy("lock")
-    private long forwardedBytes;
+    private long forwardedPlaces;
 
     /** The forwarded commands that have overtaken others. They do not count among {@link #forwarded}. */
     @GuardedBy("lock")
@@ -134,7 +148,7 @@ public final class CommandRouter {
         boolean leadsHere();
 
         /** Decides the command on this node. */
-        void decide(Command command, Consumer<Outcome> callback);
+        void decide(Command command, long deadlineNanos, Consumer<Outcome> callback);
 
         /** Forwards the command to the leader. If this throws, nothing was sent. */
         void forward(String leader, Command command, int timeoutMillis, Arrival arrival);
@@ -175,6 +189,9 @@ public final class CommandRouter {
         private long forwardedNanos;
         private ForwardingSlots.@Nullable Slot slot;
 
+        /** Its wait for places; null if it has had them at once. */
+        private FairBudget.@Nullable Waiter waiter;
+
         /** Why the command may already have been applied, or null if it certainly was not. */
         private @Nullable StoreException ambiguity;
 
@@ -183,6 +200,18 @@ public final class CommandRouter {
             this.deadlineNanos = deadlineNanos;
             this.callback = callback;
             this.sizeBytes = command.sizeBytes();
+        }
+
+        Tenant tenant() {
+            return command.sender().tenant();
+        }
+
+        long places() {
+            return Math.clamp(Math.ceilDiv(sizeBytes, PLACE_BYTES), 1, FORWARDED_MAX);
+        }
+
+        long roomBytes() {
+            return Math.max(sizeBytes, WAITING_BYTES_MAX / WAITING_MAX);
         }
 
         @Override
@@ -258,7 +287,7 @@ public final class CommandRouter {
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         Routed routed = new Routed(command, deadlineNanos, callback);
         if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {
-            ways.decide(routed.command, routed);
+            ways.decide(routed.command, deadlineNanos, routed);
             return;
         }
         StoreException refusal = null;
@@ -266,13 +295,18 @@ public final class CommandRouter {
         try {
             if (closed) {
                 refusal = new StoreException(Kind.CLOSED, "the node is stopping");
-            } else if (waiting.size() >= WAITING_MAX || waitingBytes + routed.sizeBytes > WAITING_BYTES_MAX) {
+            } else if (!room.tryTake(routed.tenant(), routed.roomBytes())) {
                 refusal = new StoreException(
                         Kind.OVERLOADED,
-                        waiting.size() + " writes with " + waitingBytes + " bytes wait for the leader, the limits are "
-                                + WAITING_MAX + " writes and " + WAITING_BYTES_MAX + " bytes; try again later");
+                        "too many writes wait for the leader, the limits are " + WAITING_MAX + " writes and "
+                                + WAITING_BYTES_MAX + " bytes; try again later");
             } else {
                 enqueue(routed);
+                if (places.tryTake(routed.tenant(), routed.places())) {
+                    place(routed);
+                } else {
+                    routed.waiter = places.await(routed.tenant(), routed.places(), () -> place(routed));
+                }
             }
         } finally {
             lock.unlock();
@@ -291,7 +325,23 @@ public final class CommandRouter {
             routed.arrival = ++arrivals;
         }
         waiting.put(routed.arrival, routed);
-        waitingBytes += routed.sizeBytes;
+    }
+
+    @SuppressWarnings("GuardedBy") // Also called by the budget of places, which is used only under the lock.
+    private void place(Routed routed) {
+        placed.put(routed.arrival, routed);
+    }
+
+    /** Takes a command out of the queue. It keeps its places only if it is about to be forwarded in them. */
+    @GuardedBy("lock")
+    private void dequeue(Routed routed, boolean keepsPlaces) {
+        waiting.remove(routed.arrival);
+        room.release(routed.tenant(), routed.roomBytes());
+        if (placed.remove(routed.arrival) == null) {
+            var _ = places.cancel(Objects.requireNonNull(routed.waiter));
+        } else if (!keepsPlaces) {
+            places.release(routed.tenant(), routed.places());
+        }
     }
 
     /** Routes the waiting commands. Called when another node leads, or when the leader starts to decide commands. */
@@ -326,9 +376,10 @@ public final class CommandRouter {
         try {
             closed = true;
             left = List.copyOf(waiting.values());
-            waiting.clear();
+            for (Routed routed : left) {
+                dequeue(routed, false);
+            }
             parked.addAndGet(-left.size());
-            waitingBytes = 0;
         } finally {
             lock.unlock();
         }
@@ -342,7 +393,11 @@ public final class CommandRouter {
         try {
             stopping = closed;
             if (!stopping) {
+                // It must stay ahead of the later commands of its tenant, so it cannot wait for room or places.
                 enqueue(routed);
+                room.charge(routed.tenant(), routed.roomBytes());
+                places.charge(routed.tenant(), routed.places());
+                place(routed);
                 overtaking = null; // It has not seen this command.
                 refusing |= isRefusal(routed);
                 retryLater();
@@ -417,7 +472,7 @@ public final class CommandRouter {
         }
         for (Routed next = nextForHere(); next != null; next = nextForHere()) {
             try {
-                ways.decide(next.command, next);
+                ways.decide(next.command, next.deadlineNanos, next);
             } catch (RuntimeException | Error e) { // Routing must go on, or every later command would wait for ever.
                 next.end(new StoreException(Kind.OUTCOME_UNKNOWN, "the write failed unexpectedly: " + e, e));
             }
@@ -435,9 +490,10 @@ public final class CommandRouter {
             while (true) {
                 String leader = ways.leader();
                 boolean here = ways.leadsHere();
-                Routed next = waiting.isEmpty() ? null : waiting.firstEntry().getValue();
+                Map.Entry<Long, Routed> first = (here ? waiting : placed).firstEntry();
+                Routed next = first == null ? null : first.getValue();
                 if (next == null || refusing || (!here && (leader == null || isFull(next))) || !hasName(next, here)) {
-                    if (next != null) {
+                    if (!waiting.isEmpty()) {
                         if (!here && !refusing && leader != null) {
                             overtake(leader);
                         }
@@ -446,14 +502,13 @@ public final class CommandRouter {
                     routing = false;
                     return null;
                 }
-                waiting.remove(next.arrival);
-                waitingBytes -= next.sizeBytes;
+                dequeue(next, !here);
                 if (here) {
                     next.target = null;
                     return next;
                 }
                 forwarded.add(next);
-                forwardedBytes += next.sizeBytes;
+                forwardedPlaces += next.places();
                 send(leader, next);
             }
         } finally {
@@ -473,8 +528,7 @@ public final class CommandRouter {
             Routed next = entry.getValue();
             pass.position = next.arrival;
             if (pass.allows(next.command, next.sizeBytes, inSparePlaces.size()) && hasName(next, false)) {
-                waiting.remove(next.arrival);
-                waitingBytes -= next.sizeBytes;
+                dequeue(next, false);
                 inSparePlaces.add(next);
                 send(leader, next);
             } else {
@@ -483,10 +537,10 @@ public final class CommandRouter {
         }
     }
 
+    /** Commands that have come back may have more places than there are. */
     @GuardedBy("lock")
     private boolean isFull(Routed next) {
-        return forwarded.size() >= FORWARDED_MAX
-                || (!forwarded.isEmpty() && forwardedBytes + next.sizeBytes > FORWARDED_BYTES_MAX);
+        return forwardedPlaces + next.places() > FORWARDED_MAX + RESERVED_PLACES;
     }
 
     /**
@@ -547,14 +601,14 @@ public final class CommandRouter {
         List<Routed> late = new ArrayList<>();
         lock.lock();
         try {
-            for (Iterator<Routed> each = waiting.values().iterator(); each.hasNext(); ) {
-                Routed routed = each.next();
+            for (Routed routed : waiting.values()) {
                 if (now - (routed.deadlineNanos - MARGIN_NANOS) >= 0) {
-                    each.remove();
-                    parked.decrementAndGet();
-                    waitingBytes -= routed.sizeBytes;
                     late.add(routed);
                 }
+            }
+            for (Routed routed : late) {
+                dequeue(routed, false);
+                parked.decrementAndGet();
             }
         } finally {
             lock.unlock();
@@ -572,7 +626,8 @@ public final class CommandRouter {
         try {
             known = forwarded.remove(routed);
             if (known) {
-                forwardedBytes -= routed.sizeBytes;
+                forwardedPlaces -= routed.places();
+                places.release(routed.tenant(), routed.places());
             } else {
                 known = inSparePlaces.remove(routed);
             }

@@ -37,7 +37,7 @@ public final class ForwardedCommands {
     @GuardedBy("this")
     private int pauses;
 
-    private record Early(Command command, CallHandler.Reply reply) {}
+    private record Early(Command command, long deadlineNanos, CallHandler.Reply reply) {}
 
     /** @param applied returns the last revision that this node has applied */
     public ForwardedCommands(
@@ -50,17 +50,19 @@ public final class ForwardedCommands {
 
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
-        Command command = CommandCodec.decode(body, decoder).command();
+        CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
+        Command command = forwarded.command();
+        long deadlineNanos = decisions.deadlineIn(forwarded.timeoutMillis());
         synchronized (this) {
             if (!waiting.isEmpty() || isEarly(command)) {
-                waiting.add(new Early(command, reply));
+                waiting.add(new Early(command, deadlineNanos, reply));
                 if (waiting.size() == 1) {
                     delay.run(this::retry, PAUSE_MILLIS);
                 }
                 return;
             }
         }
-        decide(command, reply);
+        decide(command, deadlineNanos, reply);
     }
 
     private boolean isEarly(Command command) {
@@ -84,7 +86,7 @@ public final class ForwardedCommands {
             if (isEarly(next.command)) {
                 next.reply.answer(CommandCodec.encode(new Outcome.Failed(LeaderSequencer.notLeading())));
             } else {
-                decide(next.command, next.reply);
+                decide(next.command, next.deadlineNanos, next.reply);
             }
             synchronized (this) { // Removed only now, so that no other command overtakes it.
                 waiting.remove();
@@ -93,9 +95,10 @@ public final class ForwardedCommands {
         }
     }
 
-    private void decide(Command command, CallHandler.Reply reply) {
+    private void decide(Command command, long deadlineNanos, CallHandler.Reply reply) {
         decisions.decide(
                 command.by(command.sender().unchecked()),
+                deadlineNanos,
                 outcome -> reply.answer(CommandCodec.encode(outcome, command)));
     }
 }

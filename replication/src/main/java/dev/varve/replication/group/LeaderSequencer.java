@@ -9,6 +9,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
@@ -118,8 +119,13 @@ public final class LeaderSequencer {
      * still leads in the same term: such a round succeeds on any node.
      */
     public void decide(Command command, Consumer<Outcome> callback) {
+        decide(command, WriteSequencer.NO_DEADLINE, callback);
+    }
+
+    /** Decides a command that may wait only until a deadline. */
+    public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         long term = leadingTerm.getAsLong();
-        sequencer.submit(command, Durability.MAJORITY, outcome -> {
+        sequencer.submit(command, Durability.MAJORITY, deadlineNanos, outcome -> {
             if (outcome instanceof Outcome.Failed
                     || (outcome instanceof Outcome.Committed done && done.revision() > 0)) {
                 callback.accept(outcome);
@@ -132,6 +138,11 @@ public final class LeaderSequencer {
                                         : new Outcome.Failed(notLeading())));
             }
         });
+    }
+
+    /** Returns the deadline of a command that may wait so long from now. */
+    long deadlineIn(int millis) {
+        return ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(millis);
     }
 
     /** Returns the failure for a write on a node that does not lead. */

@@ -157,8 +157,8 @@ public final class ReplicatedStore {
         }
 
         @Override
-        public void decide(Command command, Consumer<Outcome> callback) {
-            decisions.decide(command, callback);
+        public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+            decisions.decide(command, deadlineNanos, callback);
         }
 
         @Override

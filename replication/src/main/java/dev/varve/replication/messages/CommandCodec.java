@@ -9,6 +9,7 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -97,6 +98,9 @@ public final class CommandCodec {
         if (transaction) {
             OperationCodec.writeWishes(out, command);
         }
+        if (sender.tenant().connection() != 0) {
+            out.i64(sender.tenant().connection());
+        }
         return out.bytes();
     }
 
@@ -152,6 +156,9 @@ public final class CommandCodec {
         Sender sender = new Sender(in.textOr(Sender.ANONYMOUS.user()), in.i64Or(0), in.i64Or(0));
         if (transaction != null) {
             OperationCodec.readWishes(in, transaction, write);
+        }
+        if (in.hasMore()) {
+            sender = new Sender(sender.user(), sender.usersRevision(), sender.secretId(), Tenant.connection(in.i64()));
         }
         Command sent = write.command(sender);
         // The only plain change of a transaction repeats, for older nodes, that an operation deletes all keys.

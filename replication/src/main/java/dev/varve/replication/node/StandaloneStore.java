@@ -86,9 +86,13 @@ public final class StandaloneStore implements ServedStore {
             callback.accept(new Outcome.Failed(forbidden(level)));
         } else if (level >= ClusterLevel.REDIS && !commandLevel.isReached(command)) {
             // Frames show the lower levels themselves, but keys of other Redis databases look like any key.
-            commandLevel.await(command, deadlineNanos, callback, () -> sequencer.submit(command, durability, callback));
+            commandLevel.await(
+                    command,
+                    deadlineNanos,
+                    callback,
+                    () -> sequencer.submit(command, durability, deadlineNanos, callback));
         } else {
-            sequencer.submit(command, durability, callback);
+            sequencer.submit(command, durability, deadlineNanos, callback);
         }
     }
 

@@ -11,6 +11,7 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.Commands;
 import dev.varve.storage.KeyRange;
@@ -62,7 +63,7 @@ class CommandRouterTest {
         }
 
         @Override
-        public void decide(Command command, Consumer<Outcome> callback) {
+        public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
             decidedHere.add(callback);
             namesHere.add(command.request());
             if (refuses) {
@@ -400,6 +401,39 @@ class CommandRouterTest {
 
         arrivals.getLast().answered(new Outcome.Committed(1));
         assertThat(sent).hasSize(257).endsWith("n1 plain128");
+    }
+
+    @Test
+    void aTenantWhoFillsAllPlacesHoldsUpOnlyItsOwnCommands() {
+        leader = "n1";
+        for (int i = 0; i < 600; i++) {
+            submit("greedy" + i);
+        }
+        Sender modest = new Sender("modest", 0, 0);
+        submit("small", Commands.put("small".getBytes(UTF_8), new byte[1]).by(modest));
+        submit("large", Commands.put("large".getBytes(UTF_8), new byte[4 << 20]).by(modest));
+        submit("after", Commands.put("after".getBytes(UTF_8), new byte[1]).by(modest));
+        assertThat(sent).hasSize(513).endsWith("n1 small");
+
+        for (int i = 0; i < arrivals.size(); i++) {
+            arrivals.get(i).answered(new Outcome.Committed(i + 1));
+        }
+        assertThat(sent).hasSize(603).containsSubsequence("n1 large", "n1 after", "n1 greedy512", "n1 greedy599");
+    }
+
+    @Test
+    void theLeaderLearnsTheConnectionOfAClientOnAServerWithoutUsers() {
+        Sender sender = new Sender(Sender.ANONYMOUS.user(), 0, 0, Tenant.connection(17));
+        Write transaction = new Write().increment(new byte[1], 1).continueOnFailure(100);
+        for (Write write : List.of(transaction, new Write().put(new byte[1], new byte[1]))) {
+            byte[] message = CommandCodec.encode(new CommandCodec.Forwarded(5, write.command(sender)));
+            assertThat(CommandCodec.decode(message, bytes -> {
+                                throw new AssertionError();
+                            })
+                            .command()
+                            .sender())
+                    .isEqualTo(sender);
+        }
     }
 
     @Test

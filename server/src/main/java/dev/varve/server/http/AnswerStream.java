@@ -88,7 +88,7 @@ final class AnswerStream {
             produce();
             return true;
         }
-        if (connection.server().readPool().begin(this::produce)) {
+        if (connection.server().readPool().begin(connection.tenant(), this::produce)) {
             return true;
         }
         producing = false;
@@ -140,7 +140,7 @@ final class AnswerStream {
         if (!onPool) {
             // Not immediately, so that other connections of this loop can run between two pieces.
             connection.later(this::produce);
-        } else if (!connection.server().readPool().goOn(this::produce)) {
+        } else if (!connection.server().readPool().goOn(connection.tenant(), this::produce)) {
             producing = false;
             connection.abort();
         }

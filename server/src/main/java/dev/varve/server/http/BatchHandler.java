@@ -69,7 +69,7 @@ final class BatchHandler {
         }
         long parse = ++begunCount;
         awaited = parse;
-        boolean begun = connection.server().readPool().begin(() -> {
+        boolean begun = connection.server().readPool().begin(tenant, () -> {
             Parsed parsed = parse(json, form, tenant, leaseBytes);
             connection.later(() -> {
                 if (awaited == parse) {

@@ -41,6 +41,7 @@ final class HttpConnection extends Connection {
     private final KeyHandler keys;
     private final BatchHandler batches;
     private final Authentication authentication;
+    private @Nullable Tenant lastWriter;
 
     /** Null if the current request is none. */
     private @Nullable WatchHandler watching;
@@ -181,6 +182,12 @@ final class HttpConnection extends Connection {
             fail(request, Refusals.deadlineExceeded());
             return;
         }
+        if (!allAnswered() && !request.caller().tenant().equals(lastWriter)) {
+            // Only the writes of one tenant keep their order on their way to the leader.
+            reader.whenFirst(() -> submit(request, write, terms, form));
+            return;
+        }
+        lastWriter = request.caller().tenant();
         Exchange exchange = new Exchange(this, request, reader.takeLease(), terms.durability(), form);
         exchange.submitted(write, bodyBytes, now);
         enqueue(exchange);

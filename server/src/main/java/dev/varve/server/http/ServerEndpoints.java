@@ -153,7 +153,7 @@ final class ServerEndpoints {
     private static void metrics(HttpConnection connection, Request request, byte[] body) {
         ServerContext server = connection.server();
         Executor suspended = connection.suspend(Refusals.deadlineExceeded());
-        boolean begun = server.readPool().goOn(() -> {
+        boolean begun = server.readPool().goOn(connection.tenant(), () -> {
             Runnable next;
             try {
                 MetricsPage.Text text = server.metrics().text(request.accept());

@@ -52,7 +52,7 @@ final class UserEndpoints {
                 request,
                 LIST_BYTES,
                 () -> CompletableFuture.supplyAsync(json, work -> {
-                    if (!server.readPool().goOn(work)) {
+                    if (!server.readPool().goOn(request.caller().tenant(), work)) {
                         throw new ServiceException(ServiceException.Kind.STOPPING, "the server is stopping");
                     }
                 }));

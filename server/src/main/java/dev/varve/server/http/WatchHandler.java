@@ -309,7 +309,7 @@ final class WatchHandler implements Watcher {
     }
 
     private void produceOnPool(Watch open, WatchLines encoder, int recordBytes) {
-        onPool = connection.server().readPool().goOn(() -> produce(open, encoder, recordBytes));
+        onPool = connection.server().readPool().goOn(connection.tenant(), () -> produce(open, encoder, recordBytes));
         if (!onPool) {
             connection.abort();
         }

@@ -1,5 +1,6 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.User;
 import dev.varve.redis.Glob;
@@ -144,11 +145,25 @@ public final class ChannelCensus {
             }
         };
         channels.afterChanges(() -> {
-            if (!pool.begin(search)) {
+            if (!pool.begin(asker(question), search)) {
                 answer.complete(new byte[] {BUSY});
             }
         });
         return answer;
+    }
+
+    /** Returns the user whose pattern has to be matched. Other questions take little time. */
+    private static Tenant asker(byte[] question) {
+        try {
+            ByteBuffer in = ByteBuffer.wrap(question, 1, question.length - 1);
+            if (in.get() == MATCHING) {
+                var _ = read(in);
+                return Tenant.user(Names.of(read(in)));
+            }
+        } catch (RuntimeException e) {
+            // Older nodes name no user. The search reports a malformed question.
+        }
+        return Tenant.ANONYMOUS;
     }
 
     private byte[] search(ByteBuffer question) {

@@ -101,7 +101,7 @@ public final class Watches implements AutoCloseable {
             @Nullable StoreException failure,
             Watcher watcher,
             Executor suspended) {
-        boolean begun = pool.begin(() -> {
+        boolean begun = pool.begin(caller.tenant(), () -> {
             ServiceException refusal = refusal(after, failure);
             suspended.execute(() -> {
                 try {

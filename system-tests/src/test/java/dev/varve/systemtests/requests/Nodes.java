@@ -50,12 +50,13 @@ final class Nodes implements AutoCloseable {
         return List.of(leader, ClusterProcesses.NAMES.get(leader.equals("n2") ? 0 : 1));
     }
 
+    int redisPort(String node) {
+        return Objects.requireNonNull(redisPorts.get(node));
+    }
+
     Wire connect(String node, boolean redis, @Nullable SSLContext tls) throws IOException {
         return new Wire(
-                redis
-                        ? Objects.requireNonNull(redisPorts.get(node))
-                        : URI.create(processes.node(node).url()).getPort(),
-                tls);
+                redis ? redisPort(node) : URI.create(processes.node(node).url()).getPort(), tls);
     }
 
     @Override

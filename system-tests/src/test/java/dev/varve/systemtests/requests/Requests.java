@@ -268,9 +268,15 @@ final class Requests {
         return rows;
     }
 
+    /** Returns the entries of the server's tables. */
+    static List<String> entries() {
+        return Stream.concat(RouteTable.entries().stream(), RedisTable.entries().stream())
+                .toList();
+    }
+
     /** Returns the entries of the server's tables for which there is no row. */
     static List<String> withoutRow(List<Row> rows) {
-        return Stream.concat(RouteTable.entries().stream(), RedisTable.entries().stream())
+        return entries().stream()
                 .filter(entry -> rows.stream().noneMatch(row -> row.isFor(entry)))
                 .toList();
     }
