@@ -2,11 +2,13 @@ package dev.varve.server;
 
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -96,6 +98,35 @@ class WatchEndTest {
             return client.exchange(head("GET /v1/whoami", bearer(secret))).status() == 401;
         } catch (IOException e) {
             return false;
+        }
+    }
+
+    @Test
+    void aRevokedSecretClosesItsWatchesAndItsStreamedAnswers() throws IOException {
+        ServerOptions patient = ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .timeouts(Timeouts.defaults().withWrite(Duration.ofHours(1)))
+                .build();
+        try (VarveServer server = VarveServer.start(patient);
+                RawClient admin = new RawClient(server.httpAddress());
+                RawClient watching = new RawClient(server.httpAddress());
+                RawClient reading = new RawClient(server.httpAddress(), 4096)) {
+            for (int i = 0; i < 16; i++) {
+                call(admin, "PUT /put?key=conf/" + i, "x".repeat(1 << 20));
+            }
+            call(admin, "PUT /v1/users/ann", "{" + RIGHTS + "}");
+            Answer secret = call(admin, "POST /v1/users/ann/secrets", "");
+            WatchClient watch = new WatchClient(watching, "?prefix=conf/", bearer(secret));
+            assertThat(reading.send(head("GET /v1/keys?prefix=conf/", bearer(secret)))
+                            .line())
+                    .contains("200");
+
+            call(admin, "DELETE /v1/users/ann/secrets/" + member(secret, "id"), "");
+
+            assertThat(rest(watch)).endsWith(NOT_ALLOWED);
+            assertThat(watching.isClosed()).isTrue();
+            SlowClientTest.awaitMetric(server.httpAddress(), "varve_request_memory_bytes", 0);
+            assertThatThrownBy(() -> reading.skip(16 << 20)).isInstanceOf(IOException.class);
         }
     }
 

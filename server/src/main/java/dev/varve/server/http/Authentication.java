@@ -45,6 +45,18 @@ final class Authentication {
         return client.tenant(caller, server.access());
     }
 
+    /** Returns whether the secret of the last request has expired or was revoked. */
+    boolean isRevoked() {
+        try {
+            if (caller != null) {
+                var _ = caller.current();
+            }
+            return false;
+        } catch (ServiceException e) {
+            return e.kind() == ServiceException.Kind.UNAUTHENTICATED;
+        }
+    }
+
     /** The last user of the connection; null if there was none. */
     @Nullable
     Caller last() {

@@ -65,6 +65,11 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     }
 
     @Override
+    protected boolean isRevoked() {
+        return connection.authentication().isRevoked();
+    }
+
+    @Override
     protected void decode() {
         decoder.resume();
     }

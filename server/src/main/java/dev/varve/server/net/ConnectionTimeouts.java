@@ -94,7 +94,8 @@ final class ConnectionTimeouts {
     /** Refuses or closes whatever exceeded its time. */
     void check(Connection connection, long now) {
         Intake intake = connection.intake();
-        if (isStalled(connection, now) && !connection.isEndless()) {
+        if ((isStalled(connection, now) || (connection.isAnswering() && intake.isRevoked()))
+                && !connection.isEndless()) {
             connection.abort();
             return;
         }

@@ -65,6 +65,11 @@ public abstract class Intake {
     /** Answers the current request, even if it is incomplete, with an error. No further request is read. */
     protected abstract void refuse(Problem problem);
 
+    /** Returns whether the secret of the current request has expired or was revoked. Asked during a long answer. */
+    protected boolean isRevoked() {
+        return false;
+    }
+
     // ---- States ----
 
     /** What the connection is doing with its input. */

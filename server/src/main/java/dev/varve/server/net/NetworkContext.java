@@ -38,7 +38,7 @@ public final class NetworkContext {
             Timeouts timeouts, RequestMemory memory, int connectionsMax, LongSupplier ticker, InstantSource wallClock) {
         this.timeouts = timeouts;
         this.memory = memory;
-        this.unsent = new UnsentMemory(memory.capacityBytes());
+        this.unsent = new UnsentMemory(memory.capacityBytes(), UnsentMemory::isDirectMemoryScarce);
         this.connectionsMax = connectionsMax;
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));

@@ -3,6 +3,8 @@ package dev.varve.server.net;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.ByteBufAllocatorMetricProvider;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -11,6 +13,7 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,7 +57,10 @@ final class UnsentMemory {
     private record Holder(long bytes, Queue<Candidate> clients) {}
 
     private final FairBudget budget;
-    private final long capacity;
+    private final BooleanSupplier scarce;
+
+    /** That of the budget, or a quarter of it while direct memory is scarce. Written under the lock. */
+    private volatile long capacity;
 
     @GuardedBy("this")
     private final Map<Client, Charge> charges = new HashMap<>();
@@ -66,9 +72,20 @@ final class UnsentMemory {
     /** Written under the lock. */
     private volatile long usedBytes;
 
-    UnsentMemory(long capacityBytes) {
+    /** @param scarce tells whether the memory from which buffers come is running out */
+    UnsentMemory(long capacityBytes, BooleanSupplier scarce) {
+        this.scarce = scarce;
         this.capacity = capacityBytes;
         this.budget = new FairBudget(capacityBytes, 0);
+    }
+
+    /**
+     * Returns whether buffers take two thirds of the direct memory, whose default limit is that of the heap. Unread
+     * requests count too, and so do the free parts of the allocator's chunks, which one waiting buffer can keep alive.
+     */
+    static boolean isDirectMemoryScarce() {
+        return ByteBufAllocator.DEFAULT instanceof ByteBufAllocatorMetricProvider allocator
+                && allocator.metric().usedDirectMemory() > Runtime.getRuntime().maxMemory() / 3 * 2;
     }
 
     long usedBytes() {
@@ -91,6 +108,7 @@ final class UnsentMemory {
     /** Sets the memory that a client holds, in place of the earlier amount. */
     synchronized void set(Client client, Tenant tenant, long bytes, long now) {
         roomNanos = isFull() ? roomNanos : now;
+        capacity = scarce.getAsBoolean() ? budget.capacity() / 4 : budget.capacity();
         release(client);
         if (bytes > 0) {
             charges.put(client, new Charge(tenant, bytes));

@@ -14,7 +14,8 @@ class UnsentMemoryTest {
     private static final Tenant BOB = Tenant.user("bob");
     private static final long NOW = 100 * GRACE_NANOS;
 
-    private final UnsentMemory memory = new UnsentMemory(800);
+    private boolean scarce;
+    private final UnsentMemory memory = new UnsentMemory(800, () -> scarce);
     private final List<String> evicted = new ArrayList<>();
 
     /** Adds a client that has been slow for some seconds. */
@@ -53,6 +54,14 @@ class UnsentMemoryTest {
 
         assertThat(evicted).containsExactly("slowest", "slower");
         assertThat(memory.usedBytes()).isEqualTo(700);
+    }
+
+    @Test
+    void theBudgetShrinksWhileDirectMemoryIsScarce() {
+        hold("slow", ANN, 400, 2);
+        scarce = true;
+        hold("prompt", ANN, 100, 0);
+        assertThat(evicted).containsExactly("slow");
     }
 
     @Test
