@@ -121,7 +121,8 @@ public final class VarveServer implements AutoCloseable {
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
-            served = open(options, cluster, profile, environment, reads, http::awaiting);
+            Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
+            served = open(options, cluster, profile, ofStore, reads, http::awaiting);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);

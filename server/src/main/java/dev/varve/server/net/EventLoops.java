@@ -33,6 +33,7 @@ public final class EventLoops {
     private final Map<EventExecutor, EventLoopContext> loops = new HashMap<>();
     private final List<Port> ports = new CopyOnWriteArrayList<>();
     private final EventLoop timer;
+    private final DescriptorGuard descriptors;
 
     /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
     private record Handlers(Supplier<Runnable> yields, Map<Executor, YieldingSelect> selects)
@@ -67,6 +68,8 @@ public final class EventLoops {
         }
         loops.values().forEach(EventLoopContext::start);
         timer = loops.values().iterator().next().eventLoop();
+        descriptors = DescriptorGuard.ofProcess(
+                network::connections, new ConnectionShedder(loops.values())::shed, network.ticker());
     }
 
     /** Binds a port, without accepting connections yet. Throws the operating system's error if that fails. */
@@ -100,6 +103,15 @@ public final class EventLoops {
 
     public NetworkContext network() {
         return network;
+    }
+
+    /** Leaves a descriptor for a file that the store is about to open. If necessary, that closes connections. */
+    public void makeRoomForFile() {
+        descriptors.makeRoomForFile();
+    }
+
+    DescriptorGuard descriptors() {
+        return descriptors;
     }
 
     MultiThreadIoEventLoopGroup group() {

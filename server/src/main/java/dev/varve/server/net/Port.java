@@ -38,11 +38,10 @@ public final class Port {
     }
 
     Port(EventLoops loops, InetSocketAddress address, PortSecurity security, Protocol protocol) {
-        NetworkContext network = loops.network();
         this.loops = loops;
         this.security = security;
         this.protocol = protocol;
-        this.descriptors = DescriptorGuard.ofProcess(network.connectionsMax(), network::connections, network.ticker());
+        this.descriptors = loops.descriptors();
         this.channel = bootstrap().bind(address).syncUninterruptibly().channel();
     }
 
@@ -73,7 +72,9 @@ public final class Port {
         if (security.tls() != null) {
             TlsDetection.addTo(accepted.pipeline(), security.tls().get());
         }
-        protocol.serve(loops.of(accepted.eventLoop()), accepted, refusal(open));
+        Problem refusal = refusal(open);
+        ConnectionShedder.accepted(accepted, loops.network().now(), refusal != null);
+        protocol.serve(loops.of(accepted.eventLoop()), accepted, refusal);
     }
 
     private @Nullable Problem refusal(int open) {

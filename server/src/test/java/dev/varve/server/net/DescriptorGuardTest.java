@@ -2,7 +2,10 @@ package dev.varve.server.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.server.net.ConnectionShedder.Candidate;
 import io.netty.channel.embedded.EmbeddedChannel;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -15,8 +18,12 @@ class DescriptorGuardTest {
     private final AtomicInteger files = new AtomicInteger(100);
     private final AtomicInteger connections = new AtomicInteger();
     private final AtomicLong now = new AtomicLong();
-    private final DescriptorGuard guard =
-            new DescriptorGuard(LIMIT, () -> files.get() + connections.get(), connections::get, now::get);
+    private final DescriptorGuard guard = new DescriptorGuard(
+            LIMIT,
+            () -> files.get() + connections.get(),
+            connections::get,
+            count -> connections.addAndGet(-count),
+            now::get);
     private final EmbeddedChannel port = new EmbeddedChannel(guard);
 
     private void accept() {
@@ -84,5 +91,49 @@ class DescriptorGuardTest {
         accept();
         assertThat(guard.scarce()).isFalse();
         assertThat(port.config().isAutoRead()).isTrue();
+    }
+
+    @Test
+    void aPortPausesUntilTheRefusedConnectionsHaveGone() {
+        while (port.config().isAutoRead()) {
+            accept();
+        }
+        port.advanceTimeBy(1, TimeUnit.SECONDS);
+        port.runScheduledPendingTasks();
+        assertThat(port.config().isAutoRead()).isFalse();
+    }
+
+    @Test
+    void aGrowingStoreTakesDescriptorsFromConnections() {
+        for (int i = 0; i < 90; i++) {
+            accept();
+        }
+        while (files.get() < LIMIT - DescriptorGuard.CONNECTIONS_MIN) {
+            guard.makeRoomForFile();
+            assertThat(files.incrementAndGet() + connections.get()).isLessThanOrEqualTo(LIMIT);
+        }
+        assertThat(connections).hasValue(DescriptorGuard.CONNECTIONS_MIN);
+    }
+
+    @Test
+    void filesThatAreClosedAgainCostNoConnection() {
+        for (int i = 0; i < 90; i++) {
+            accept();
+        }
+        for (int i = 0; i < 1000; i++) {
+            guard.makeRoomForFile();
+        }
+        assertThat(connections).hasValue(90);
+    }
+
+    @Test
+    void refusedConnectionsGoFirstAndThenTheNewestOfTheUserWithTheMost() {
+        List<Candidate<String>> all = List.of(
+                new Candidate<>("greedy 3", Tenant.user("greedy"), 3, false),
+                new Candidate<>("greedy 1", Tenant.user("greedy"), 1, false),
+                new Candidate<>("refused", Tenant.ANONYMOUS, 4, true),
+                new Candidate<>("greedy 2", Tenant.user("greedy"), 2, false),
+                new Candidate<>("modest", Tenant.user("modest"), 5, false));
+        assertThat(ConnectionShedder.choose(all, 4)).containsExactly("refused", "greedy 3", "greedy 2", "modest");
     }
 }

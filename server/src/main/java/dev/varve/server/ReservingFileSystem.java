@@ -1,0 +1,134 @@
+package dev.varve.server;
+
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.StoreFile;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/** The files of a server's store. Before each call that takes a descriptor, clients have to leave one. Thread-safe. */
+final class ReservingFileSystem implements FileSystem {
+
+    private final FileSystem files;
+    private final Runnable makeRoom;
+
+    private ReservingFileSystem(FileSystem files, Runnable makeRoom) {
+        this.files = files;
+        this.makeRoom = makeRoom;
+    }
+
+    /** Returns an environment whose file system runs {@code makeRoom} before it opens anything. */
+    static Environment in(Environment environment, Runnable makeRoom) {
+        return new Environment(
+                new ReservingFileSystem(environment.files(), makeRoom),
+                environment.ticker(),
+                environment.wallClock(),
+                environment.random());
+    }
+
+    @Override
+    public StoreFile create(Path file) throws IOException {
+        makeRoom.run();
+        return files.create(file);
+    }
+
+    @Override
+    public StoreFile open(Path file) throws IOException {
+        makeRoom.run();
+        return files.open(file);
+    }
+
+    @Override
+    public StoreFile openForRead(Path file) throws IOException {
+        makeRoom.run();
+        return files.openForRead(file);
+    }
+
+    @Override
+    public boolean exists(Path path) throws IOException {
+        return files.exists(path);
+    }
+
+    @Override
+    public boolean isDirectory(Path path) throws IOException {
+        makeRoom.run();
+        return files.isDirectory(path);
+    }
+
+    @Override
+    public long sizeBytes(Path file) throws IOException {
+        makeRoom.run();
+        return files.sizeBytes(file);
+    }
+
+    @Override
+    public long modifiedMicros(Path file) throws IOException {
+        return files.modifiedMicros(file);
+    }
+
+    @Override
+    public List<String> list(Path directory) throws IOException {
+        makeRoom.run();
+        return files.list(directory);
+    }
+
+    @Override
+    public void createDirectories(Path directory) throws IOException {
+        files.createDirectories(directory);
+    }
+
+    @Override
+    public void createPrivateDirectory(Path directory) throws IOException {
+        files.createPrivateDirectory(directory);
+    }
+
+    @Override
+    public void delete(Path file) throws IOException {
+        files.delete(file);
+    }
+
+    @Override
+    public boolean link(Path file, Path name) throws IOException {
+        return files.link(file, name);
+    }
+
+    @Override
+    public void rename(Path from, Path to) throws IOException {
+        files.rename(from, to);
+    }
+
+    @Override
+    public void syncDirectory(Path directory) throws IOException {
+        makeRoom.run();
+        files.syncDirectory(directory);
+    }
+
+    @Override
+    public long usableBytes(Path directory) throws IOException {
+        return files.usableBytes(directory);
+    }
+
+    @Override
+    public long totalBytes(Path directory) throws IOException {
+        return files.totalBytes(directory);
+    }
+
+    @Override
+    public String kind(Path directory) throws IOException {
+        return files.kind(directory);
+    }
+
+    @Override
+    public AutoCloseable lock(Path file) throws IOException {
+        makeRoom.run();
+        return files.lock(file);
+    }
+
+    @Override
+    public Closeable lockToRead(Path file) throws IOException {
+        makeRoom.run();
+        return files.lockToRead(file);
+    }
+}
