@@ -33,6 +33,11 @@ final class OperationsRead {
     /** Whether the last attempt has missed something in memory. */
     private boolean cold;
 
+    /** The keys that the last attempt has found and missed. */
+    private int hits;
+
+    private int misses;
+
     OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
         this.reading = reading;
         this.operations = operations;
@@ -45,10 +50,15 @@ final class OperationsRead {
         List<byte[]> keys = requireRights();
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
         if (results != null) {
-            reader.results(results);
+            answer(results);
         } else if (!(cold && isOneKey() && reading.triesAgain(this::begin))) {
             inPool(() -> reserve(0));
         }
+    }
+
+    private void answer(List<Result> results) {
+        reader.lookedUp(hits, misses);
+        reader.results(results);
     }
 
     /** Returns null if the operations have to wait for something. */
@@ -87,8 +97,11 @@ final class OperationsRead {
             if (mayBeLong) {
                 reading.requireTime();
             }
+            view.nextOperation();
             results.add(operation.apply(view));
         }
+        hits = view.hits();
+        misses = view.misses();
         return results;
     }
 
@@ -118,7 +131,7 @@ final class OperationsRead {
             try {
                 List<Result> results = apply(view, true);
                 requireRights(); // The read may have waited, and has seen what was written meanwhile.
-                return () -> reader.results(results);
+                return () -> answer(results);
             } catch (ReadView.Stop stop) {
                 return switch (stop.need) {
                     case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));

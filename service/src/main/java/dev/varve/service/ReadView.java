@@ -96,6 +96,12 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private @Nullable Stored head;
 
+    /** The key that the present operation has looked up last. It may ask for its type first, and then for its value. */
+    private byte @Nullable [] countedKey;
+
+    private int hits;
+    private int misses;
+
     /** @param fixed keys of one revision; null to read the newest state */
     private ReadView(Reading reading, @Nullable StoredKeys fixed, boolean resident, LongPredicate fits) {
         this.reading = reading;
@@ -155,15 +161,39 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private @Nullable Stored read(byte[] key, int lengthMax) {
         spend(1);
         if (Arrays.equals(key, headKey)) {
+            count(key, true);
             return head;
         }
         caller.require(Permission.READ, key);
         Stored found = checked(keys.key(key, lengthMax, resident));
+        count(key, found != null);
         if (found != null && found.isHead()) {
             headKey = key;
             head = found;
         }
         return found;
+    }
+
+    private void count(byte[] key, boolean found) {
+        if (!Arrays.equals(key, countedKey)) {
+            countedKey = key;
+            hits += found ? 1 : 0;
+            misses += found ? 0 : 1;
+        }
+    }
+
+    /** Notes that the next operation begins. */
+    void nextOperation() {
+        countedKey = null;
+    }
+
+    /** The number of keys that the operations have found. */
+    int hits() {
+        return hits;
+    }
+
+    int misses() {
+        return misses;
     }
 
     private @Nullable Stored checked(@Nullable Stored found) {

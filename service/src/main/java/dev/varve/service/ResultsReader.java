@@ -8,4 +8,7 @@ public interface ResultsReader extends ReadRequest {
 
     /** The operations were applied as of one revision. Called on the thread of the request. */
     void results(List<Result> results);
+
+    /** Tells how many keys the operations have found and missed. Called once, just before {@link #results}. */
+    default void lookedUp(int hits, int misses) {}
 }

@@ -4,25 +4,18 @@ import com.sun.management.OperatingSystemMXBean;
 import dev.varve.protocol.HistorySeries;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.server.metrics.ProcessUsage;
 import dev.varve.server.metrics.Totals;
 import dev.varve.server.traffic.GcPauses;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreStats;
-import dev.varve.storage.io.DiskFileSystem;
-import dev.varve.storage.io.StoreFile;
-import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,16 +28,11 @@ public final class VitalsReader {
     /** Summing up a large store takes time. While nobody writes, its sizes are read only so often. */
     private static final long IDLE_STATS_NANOS = TimeUnit.SECONDS.toNanos(9);
 
-    private static final Path PROCESS_STATUS = Path.of("/proc/self/status");
-    private static final Pattern RESIDENT = Pattern.compile("VmRSS:\\s*([0-9]+) kB");
-
     private final ServedStore served;
     private final LongSupplier ticker;
     private final Supplier<Totals> totals;
     private final Map<HistorySeries, LongSupplier> more;
-    private final ByteBuffer status = ByteBuffer.allocate(4096);
 
-    private boolean hasStatus = true;
     private @Nullable StoreStats stats;
     private long statsNanos;
 
@@ -100,26 +88,10 @@ public final class VitalsReader {
     private void readProcess(Vitals vitals) {
         Runtime runtime = Runtime.getRuntime();
         vitals.gauges().put(HistorySeries.HEAP_BYTES, (double) (runtime.totalMemory() - runtime.freeMemory()));
-        vitals.gauges().put(HistorySeries.RESIDENT_BYTES, residentBytes());
+        vitals.gauges().put(HistorySeries.RESIDENT_BYTES, ProcessUsage.residentBytes());
         if (Beans.SYSTEM instanceof OperatingSystemMXBean system) {
             vitals.counters().put(HistorySeries.PROCESSOR, system.getProcessCpuTime() / 1e9);
         }
         vitals.counters().put(HistorySeries.GC_PAUSE, GcPauses.jvmMillis() / 1e3);
-    }
-
-    /** Returns NaN on other systems than Linux. */
-    private double residentBytes() {
-        if (!hasStatus) {
-            return Double.NaN;
-        }
-        try (StoreFile file = DiskFileSystem.instance().openForRead(PROCESS_STATUS)) {
-            var _ = file.read(status.clear(), 0);
-            String text = new String(status.array(), 0, status.position(), StandardCharsets.ISO_8859_1);
-            Matcher line = RESIDENT.matcher(text);
-            return line.find(Math.max(0, text.indexOf("VmRSS:"))) ? 1024.0 * Long.parseLong(line.group(1)) : Double.NaN;
-        } catch (IOException e) { // Also if all file descriptors are in use for a moment.
-            hasStatus = DiskFileSystem.instance().exists(PROCESS_STATUS);
-            return Double.NaN;
-        }
     }
 }

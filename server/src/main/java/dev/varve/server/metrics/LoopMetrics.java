@@ -4,6 +4,7 @@ import dev.varve.protocol.ErrorCode;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
 
 /** The request metrics of one event loop. Thread safety: only the event loop writes them; any thread may read them. */
@@ -15,6 +16,7 @@ public final class LoopMetrics {
 
     private final AtomicLong plain = new AtomicLong();
     private final AtomicLong anonymous = new AtomicLong();
+    private final AtomicLongArray tallies = new AtomicLongArray(Tally.values().length);
 
     public LoopMetrics() {
         for (OperationKind kind : OperationKind.values()) {
@@ -31,6 +33,20 @@ public final class LoopMetrics {
         if (!encrypted) {
             plain.lazySet(plain.getPlain() + 1);
         }
+        if (protocol == Protocol.HTTP && kind == OperationKind.READ) {
+            add(Tally.HITS, error == null ? 1 : 0);
+            add(Tally.MISSES, error == ErrorCode.KEY_NOT_FOUND ? 1 : 0);
+        }
+    }
+
+    @SuppressWarnings("EnumOrdinal") // The positions never leave this class.
+    public void add(Tally tally, long amount) {
+        tallies.lazySet(tally.ordinal(), tallies.getPlain(tally.ordinal()) + amount);
+    }
+
+    @SuppressWarnings("EnumOrdinal")
+    public long tally(Tally tally) {
+        return tallies.get(tally.ordinal());
     }
 
     /** Records a request without a secret. */

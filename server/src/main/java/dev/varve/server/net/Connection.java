@@ -5,6 +5,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.metrics.Protocol;
 import dev.varve.server.metrics.ProtocolMetrics;
+import dev.varve.server.metrics.Tally;
 import dev.varve.server.traffic.ClientWaits;
 import dev.varve.server.traffic.RequestFacts;
 import dev.varve.service.ReadRequest;
@@ -53,6 +54,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     private final ConnectionTimeouts timeouts;
     private final ClientWaits waits;
     private final RequestRecorder recorder;
+    private final Turn turn = new Turn();
     private final OutputMeter output;
 
     /** Requests that are not answered yet, oldest first. */
@@ -219,6 +221,8 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Records that bytes arrived from the socket. */
     public final void received(int bytes) {
         timeouts.received(loop.now(), bytes);
+        loop.metrics().add(Tally.RECEIVED_BYTES, bytes);
+        loop.metrics().add(Tally.SOCKET_READS, bytes > 0 ? 1 : 0);
     }
 
     /** Returns whether every earlier request is answered. */
@@ -257,6 +261,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         if (loop.network().draining()) {
             intake().refuse(Refusals.shuttingDown());
         } else if (refusal != null) {
+            loop.metrics().add(Tally.REJECTED_CONNECTIONS, 1);
             intake().refuse(refusal);
         }
     }
@@ -293,6 +298,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Returns whether another request may begin. */
     public final boolean canBegin() {
         return !noMoreRequests
+                && !turn.isOver()
                 && unanswered.size() < unansweredMax()
                 && unansweredBytes < PIPELINE_BYTES_MAX
                 && hasRoomForAnswers()
@@ -454,10 +460,21 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         answerBytes = 0;
         timeouts.answered(now);
         served = true;
+        if (turn.endsWith(loop.round(), now)) {
+            readLater(this::resumeTurn);
+        }
+    }
+
+    private void resumeTurn() {
+        turn.resume();
+        if (channel.isActive()) {
+            intake().advance();
+        }
     }
 
     /** Writes without flushing. */
     public void write(ByteBuf bytes) {
+        loop.metrics().add(Tally.SENT_BYTES, bytes.readableBytes());
         Sockets.write(channel, bytes);
     }
 
@@ -465,6 +482,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      * Writes, flushes, and runs a task when the socket has taken all bytes. It does not run if the connection fails.
      */
     public final void send(ByteBuf bytes, Runnable whenSent) {
+        loop.metrics().add(Tally.SENT_BYTES, bytes.readableBytes());
         Sockets.send(channel, bytes, () -> guard(whenSent));
     }
 

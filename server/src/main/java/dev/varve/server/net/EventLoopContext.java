@@ -94,6 +94,11 @@ public final class EventLoopContext {
         return metrics;
     }
 
+    /** See {@link YieldingSelect#round}. */
+    long round() {
+        return select.round();
+    }
+
     LoopTraffic traffic() {
         return traffic;
     }

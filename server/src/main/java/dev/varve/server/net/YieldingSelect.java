@@ -17,6 +17,7 @@ final class YieldingSelect implements SelectStrategy {
 
     private final Runnable yieldToOthers;
     private int rounds;
+    private long round;
 
     YieldingSelect(Runnable yieldToOthers) {
         this.yieldToOthers = yieldToOthers;
@@ -29,8 +30,14 @@ final class YieldingSelect implements SelectStrategy {
         }
     }
 
+    /** The number of the loop's present round. In each round it looks for input once. */
+    long round() {
+        return round;
+    }
+
     @Override
     public int calculateStrategy(IntSupplier selectNow, boolean hasTasks) throws Exception {
+        round++;
         if (hasTasks) {
             return selectNow.get();
         }

@@ -46,13 +46,14 @@ final class Configuration {
 
     private final NavigableMap<String, Setting> settings = new TreeMap<>();
 
-    Configuration(RespOptions options, Scripts scripts, SlowLog slow) {
+    Configuration(RespOptions options, int connectionsMax, Scripts scripts, SlowLog slow) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
         fixed("appendfsync", "always");
         fixed("cluster-enabled", "no");
         fixed("databases", Integer.toString(options.databases()));
+        fixed("maxclients", Integer.toString(connectionsMax));
         fixed("maxmemory", "0");
         fixed("maxmemory-policy", "noeviction");
         fixed("save", "");

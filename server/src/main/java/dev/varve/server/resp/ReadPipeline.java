@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.protocol.Problem;
+import dev.varve.server.metrics.Tally;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
@@ -31,6 +32,12 @@ final class ReadPipeline extends Pipeline {
                 .server()
                 .keys()
                 .read(first.caller, operations, new ReadTerms(first.consistency, null, null, deadlineNanos), this);
+    }
+
+    @Override
+    public void lookedUp(int hits, int misses) {
+        connection.loop().metrics().add(Tally.HITS, hits);
+        connection.loop().metrics().add(Tally.MISSES, misses);
     }
 
     @Override

@@ -7,7 +7,6 @@ import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
 import dev.varve.server.ServerOptions;
-import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
@@ -19,7 +18,9 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
+import java.util.HexFormat;
 import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
@@ -36,8 +37,8 @@ final class RespServer extends PortContext {
 
     private static final byte[] SWITCH_MASTER = "+switch-master".getBytes(StandardCharsets.US_ASCII);
 
-    /** What {@code INFO} counts. The requests include those of HTTP clients. */
-    record Counts(long connections, long requests, long expiredKeys) {}
+    /** What {@code INFO} counts besides the {@link NodeCounts}. */
+    record Counts(long connections, long expiredKeys) {}
 
     private final EventLoops loops;
     private final RespOptions options;
@@ -50,12 +51,15 @@ final class RespServer extends PortContext {
     private final AtomicLong connections = new AtomicLong();
     private final AtomicLong peakBytes = new AtomicLong();
     private final CommandCounts commandCounts;
+    private final NodeCounts nodeCounts;
+    private final int connectionsMax;
+    private final String runId;
     private final BlockingKeys blockingKeys = new BlockingKeys();
     private final BlockingKeys keysOfBlockedGroups = new BlockingKeys();
     private final RandomGenerator random;
 
     private volatile int port;
-    private volatile Counts atReset = new Counts(0, 0, 0);
+    private volatile Counts atReset = new Counts(0, 0);
 
     /** Null until the store is open. */
     private volatile @Nullable Sentinel sentinel;
@@ -73,7 +77,10 @@ final class RespServer extends PortContext {
         super(limits, security);
         this.loops = loops;
         this.options = all.respOptions();
-        this.configuration = new Configuration(options, scripts, slowLog());
+        this.connectionsMax = all.maxConnections();
+        this.configuration = new Configuration(options, connectionsMax, scripts, slowLog());
+        this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
+        this.runId = runId(wallClock.instant(), loops.network().now());
         this.commandCounts = new CommandCounts(loops.metrics());
         this.firstId = all.cluster() == null ? 0 : IDS_OF_NODE * random.nextLong(1, 1_000_000);
         this.scripts = scripts;
@@ -81,6 +88,22 @@ final class RespServer extends PortContext {
         this.wallClock = wallClock;
         this.startSeconds = wallClock.instant().getEpochSecond();
         this.random = random;
+    }
+
+    /** The id is no secret, and a secure source of random numbers would delay the start. */
+    private static String runId(Instant start, long nanos) {
+        byte[] id = new byte[20];
+        new SplittableRandom((ChronoUnit.MICROS.between(Instant.EPOCH, start) << 12) ^ nanos).nextBytes(id);
+        return HexFormat.of().formatHex(id);
+    }
+
+    /** 40 hexadecimal digits that differ for each start of a node. */
+    String runId() {
+        return runId;
+    }
+
+    int connectionsMax() {
+        return connectionsMax;
     }
 
     RespOptions options() {
@@ -168,16 +191,18 @@ final class RespServer extends PortContext {
     Counts counts() {
         Counts now = totals();
         Counts before = atReset;
-        return new Counts(
-                now.connections - before.connections,
-                now.requests - before.requests,
-                Math.max(0, now.expiredKeys - before.expiredKeys));
+        return new Counts(now.connections - before.connections, Math.max(0, now.expiredKeys - before.expiredKeys));
     }
 
     void resetCounts() {
         atReset = totals();
         commandCounts.reset();
+        nodeCounts.reset(loops.network().now());
         peakBytes.set(0);
+    }
+
+    NodeCounts nodeCounts() {
+        return nodeCounts;
     }
 
     CommandCounts commandCounts() {
@@ -203,10 +228,7 @@ final class RespServer extends PortContext {
     }
 
     private Counts totals() {
-        return new Counts(
-                connections.get(),
-                loops.metrics().stream().mapToLong(LoopMetrics::answered).sum(),
-                keys().expiredKeys());
+        return new Counts(connections.get(), keys().expiredKeys());
     }
 
     String version() {
@@ -249,6 +271,7 @@ final class RespServer extends PortContext {
                         services.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
         sentinel = following;
         loops.repeat(following::look, Sentinel.LOOK_MILLIS);
+        loops.repeat(() -> nodeCounts.sample(loops.network().now()), NodeCounts.SAMPLE_MILLIS);
         services.admin().questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
     }
 }

@@ -3,98 +3,123 @@ package dev.varve.server.resp;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
-import dev.varve.service.Caller;
+import dev.varve.server.metrics.ProcessUsage;
+import dev.varve.server.metrics.Tally;
+import dev.varve.server.net.NetworkContext;
 import dev.varve.service.Permission;
+import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.waits.Channels;
 import dev.varve.service.waits.SubscriptionKind;
-import java.util.LinkedHashMap;
+import java.util.EnumSet;
+import java.util.List;
 import java.util.Locale;
-import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/** The command {@code INFO}. */
+/** The command {@code INFO}. A field that Varve cannot measure is absent. */
 final class ServerInfo {
+
+    private enum Section {
+        SERVER("Server"),
+        CLIENTS("Clients"),
+        MEMORY("Memory"),
+        PERSISTENCE("Persistence"),
+        STATS("Stats"),
+        REPLICATION("Replication"),
+        CPU("CPU"),
+        COMMANDSTATS("Commandstats"),
+        ERRORSTATS("Errorstats"),
+        CLUSTER("Cluster"),
+        KEYSPACE("Keyspace");
+
+        private final String title;
+
+        Section(String title) {
+            this.title = title;
+        }
+    }
+
+    private static final List<Section> ALL = List.of(Section.values());
+    private static final Set<Section> DEFAULT = EnumSet.complementOf(EnumSet.of(Section.COMMANDSTATS));
 
     private ServerInfo() {}
 
     static void info(RespConnection connection, Request request, Arguments arguments) {
-        if (isAsked("Keyspace", arguments)) {
-            KeyspaceInfo.answer(connection, request, keyspace -> info(connection, arguments, keyspace));
+        Set<Section> asked = asked(arguments);
+        if (asked.contains(Section.KEYSPACE)) {
+            KeyspaceInfo.answer(connection, request, keyspace -> info(connection, asked, keyspace));
         } else {
-            connection.plans().run(request, info(connection, arguments, ""));
+            connection.plans().run(request, info(connection, asked, ""));
         }
     }
 
     static Plan infoInTransaction(RespConnection connection, Arguments arguments) {
-        return info(connection, arguments, KeyspaceInfo.ofStore(connection));
+        Set<Section> asked = asked(arguments);
+        return info(connection, asked, asked.contains(Section.KEYSPACE) ? KeyspaceInfo.ofStore(connection) : "");
     }
 
-    private static Plan info(RespConnection connection, Arguments arguments, String keyspace) {
-        Map<String, String> sections = sections(connection, arguments);
-        sections.put("Keyspace", keyspace);
-        StringBuilder text = new StringBuilder();
-        sections.forEach((name, lines) -> {
-            if (isAsked(name, arguments)) {
-                text.append(text.isEmpty() ? "# " : "\r\n# ")
-                        .append(name)
-                        .append("\r\n")
-                        .append(lines);
+    private static Set<Section> asked(Arguments arguments) {
+        Set<Section> asked = EnumSet.noneOf(Section.class);
+        for (int i = 1; i < arguments.size(); i++) {
+            if (arguments.is(i, "ALL") || arguments.is(i, "EVERYTHING")) {
+                return EnumSet.allOf(Section.class);
+            } else if (arguments.is(i, "DEFAULT")) {
+                asked.addAll(DEFAULT);
             }
-        });
+            for (Section section : ALL) {
+                if (arguments.is(i, section.name())) {
+                    asked.add(section);
+                }
+            }
+        }
+        return arguments.size() == 1 ? DEFAULT : asked;
+    }
+
+    private static Plan info(RespConnection connection, Set<Section> asked, String keyspace) {
+        boolean monitors = connection.login().caller().has(Permission.MONITOR);
+        StringBuilder text = new StringBuilder();
+        for (Section section : asked) {
+            text.append(text.isEmpty() ? "# " : "\r\n# ").append(section.title).append("\r\n");
+            text.append(section == Section.KEYSPACE ? keyspace : facts(section, connection.server()));
+            text.append(monitors ? figures(section, connection) : "");
+        }
         return Plan.reply(out -> out.verbatim(text.toString()));
     }
 
-    private static boolean isAsked(String section, Arguments arguments) {
-        boolean isDefault = !section.equals("Commandstats");
-        boolean asked = isDefault && arguments.size() == 1;
-        for (int i = 1; i < arguments.size(); i++) {
-            asked |= arguments.is(i, section.toUpperCase(Locale.ROOT))
-                    || arguments.is(i, "ALL")
-                    || (isDefault && arguments.is(i, "DEFAULT"))
-                    || arguments.is(i, "EVERYTHING");
-        }
-        return asked;
-    }
-
-    private static Map<String, String> sections(RespConnection connection, Arguments arguments) {
-        RespServer server = connection.server();
-        Caller caller = connection.login().caller();
-        Map<String, String> sections = new LinkedHashMap<>();
-        // What clients need to connect.
-        sections.put(
-                "Server",
+    /** Returns the lines that clients need to connect. They say nothing about other users. */
+    private static String facts(Section section, RespServer server) {
+        return switch (section) {
+            case SERVER ->
                 lines(
                         "redis_version:" + GeneralCommands.REDIS_VERSION,
                         "redis_mode:standalone",
-                        "tcp_port:" + server.port()));
-        sections.put("Clients", "");
-        sections.put("Memory", lines("maxmemory:0", "maxmemory_policy:noeviction"));
-        sections.put("Persistence", lines("loading:0", "aof_enabled:1"));
-        sections.put("Stats", "");
-        // Redisson waits for as many replicas as it finds here.
-        sections.put("Replication", lines("role:master", "connected_slaves:" + server.majorityOthers()));
-        sections.put("Commandstats", "");
-        sections.put("Errorstats", "");
-        sections.put("Cluster", lines("cluster_enabled:0"));
-        if (caller.has(Permission.MONITOR)) {
-            figures(connection).forEach((name, lines) -> sections.merge(name, lines, String::concat));
-            if (isAsked("Commandstats", arguments)) {
-                sections.put("Commandstats", server.commandCounts().commandLines());
-            }
-        }
-        return sections;
+                        "arch_bits:" + System.getProperty("sun.arch.data.model", "64"),
+                        "run_id:" + server.runId(),
+                        "tcp_port:" + server.port());
+            case MEMORY -> lines("maxmemory:0", "maxmemory_human:0B", "maxmemory_policy:noeviction");
+            case PERSISTENCE -> lines("loading:0", "async_loading:0", "aof_enabled:1");
+            // Redisson waits for as many replicas as it finds here.
+            case REPLICATION -> lines("role:master", "connected_slaves:" + server.majorityOthers());
+            case CLUSTER -> lines("cluster_enabled:0");
+            case CLIENTS, STATS, CPU, COMMANDSTATS, ERRORSTATS, KEYSPACE -> "";
+        };
     }
 
-    /** Returns the lines that need the right to monitor, by their sections. */
-    private static Map<String, String> figures(RespConnection connection) {
+    /** Returns the lines that need the right to monitor. */
+    private static String figures(Section section, RespConnection connection) {
         RespServer server = connection.server();
-        return Map.of(
-                "Server", process(server),
-                "Clients", clients(connection),
-                "Memory", memory(server),
-                "Persistence", lines("rdb_bgsave_in_progress:0", "aof_rewrite_in_progress:0"),
-                "Stats", stats(server),
-                "Errorstats", server.commandCounts().errorLines());
+        NetworkContext network = connection.loop().network();
+        return switch (section) {
+            case SERVER -> process(server);
+            case CLIENTS -> clients(server, network);
+            case MEMORY -> memory(server, network);
+            case PERSISTENCE -> persistence(server);
+            case STATS -> stats(server);
+            case CPU -> processor();
+            case COMMANDSTATS -> server.commandCounts().commandLines();
+            case ERRORSTATS -> server.commandCounts().errorLines();
+            case REPLICATION, CLUSTER, KEYSPACE -> "";
+        };
     }
 
     private static String process(RespServer server) {
@@ -102,49 +127,89 @@ final class ServerInfo {
                 "varve_version:" + server.version(),
                 "os:" + System.getProperty("os.name"),
                 "process_id:" + ProcessHandle.current().pid(),
+                "server_time_usec:" + server.now().wallMicros(),
                 "uptime_in_seconds:" + server.uptimeSeconds(),
                 "uptime_in_days:" + TimeUnit.SECONDS.toDays(server.uptimeSeconds()));
     }
 
-    private static String clients(RespConnection connection) {
-        RespServer server = connection.server();
+    private static String clients(RespServer server, NetworkContext network) {
         return lines(
-                "connected_clients:" + connection.loop().network().connections(),
+                "connected_clients:" + network.connections(),
+                "maxclients:" + server.connectionsMax(),
                 "blocked_clients:" + server.services().waits().waiters().count(),
+                "pubsub_clients:" + server.services().waits().channels().subscribers(),
+                "tracking_clients:0",
                 "total_blocking_keys:" + server.blockingKeys().count(),
                 "total_blocking_keys_on_nokey:" + server.keysOfBlockedGroups().count());
     }
 
-    private static String memory(RespServer server) {
+    private static String memory(RespServer server, NetworkContext network) {
         long used = Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
-        long peak = server.peakBytes(used);
-        return lines(
-                "used_memory:" + used,
-                "used_memory_human:" + rounded(used),
-                "used_memory_peak:" + peak,
-                "used_memory_peak_human:" + rounded(peak),
-                "used_memory_scripts:" + server.scripts().cachedBytes(),
-                "number_of_cached_scripts:" + server.scripts().cachedScripts());
+        return size("used_memory", (double) used)
+                + size("used_memory_rss", ProcessUsage.residentBytes())
+                + size("used_memory_peak", (double) server.peakBytes(used))
+                + size("total_system_memory", ProcessUsage.machineBytes())
+                + lines(
+                        "mem_clients_normal:" + network.memory().usedBytes(),
+                        "used_memory_scripts:" + server.scripts().cachedBytes(),
+                        "number_of_cached_scripts:" + server.scripts().cachedScripts(),
+                        "number_of_functions:0",
+                        "number_of_libraries:0");
     }
 
-    private static String rounded(long bytes) {
-        return bytes < 1 << 30
-                ? String.format(Locale.ROOT, "%.2fM", bytes / 0x1p20)
-                : String.format(Locale.ROOT, "%.2fG", bytes / 0x1p30);
+    /** Returns the exact line and the rounded one, or none if the size is unknown. */
+    private static String size(String name, double bytes) {
+        String rounded = bytes < 0x1p30 ? decimal(bytes / 0x1p20) + "M" : decimal(bytes / 0x1p30) + "G";
+        return Double.isNaN(bytes) ? "" : lines(name + ":" + (long) bytes, name + "_human:" + rounded);
+    }
+
+    private static String decimal(double number) {
+        return String.format(Locale.ROOT, "%.2f", number);
+    }
+
+    private static String persistence(RespServer server) {
+        String constant = lines("rdb_bgsave_in_progress:0", "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0");
+        ClusterAdmin.LogStatus log = server.admin().logStatus();
+        return log == null
+                ? constant
+                : constant
+                        + lines(
+                                "rdb_last_save_time:" + TimeUnit.MICROSECONDS.toSeconds(log.checkpointMicros()),
+                                "aof_last_write_status:" + (log.takesWrites() ? "ok" : "err"),
+                                "aof_current_size:" + log.bytes(),
+                                "aof_buffer_length:" + log.pendingBytes());
     }
 
     private static String stats(RespServer server) {
         RespServer.Counts counts = server.counts();
+        NodeCounts node = server.nodeCounts();
+        NodeCounts.Rates rates = node.rates();
         Channels channels = server.services().waits().channels();
         return lines(
                 "total_connections_received:" + counts.connections(),
-                "total_commands_processed:" + counts.requests(),
+                "total_commands_processed:" + node.requests(),
+                "instantaneous_ops_per_sec:" + Math.round(rates.requests()),
+                "total_net_input_bytes:" + node.of(Tally.RECEIVED_BYTES),
+                "total_net_output_bytes:" + node.of(Tally.SENT_BYTES),
+                "instantaneous_input_kbps:" + decimal(rates.receivedBytes() / 1024),
+                "instantaneous_output_kbps:" + decimal(rates.sentBytes() / 1024),
+                "rejected_connections:" + node.of(Tally.REJECTED_CONNECTIONS),
                 "expired_keys:" + counts.expiredKeys(),
                 "evicted_keys:0",
+                "keyspace_hits:" + node.of(Tally.HITS),
+                "keyspace_misses:" + node.of(Tally.MISSES),
                 "pubsub_channels:" + channels.count(SubscriptionKind.CHANNEL),
                 "pubsub_patterns:" + channels.count(SubscriptionKind.PATTERN),
                 "pubsubshard_channels:" + channels.count(SubscriptionKind.SHARD_CHANNEL),
-                "total_error_replies:" + server.commandCounts().errorReplies());
+                "total_error_replies:" + server.commandCounts().errorReplies(),
+                "total_reads_processed:" + node.of(Tally.SOCKET_READS));
+    }
+
+    private static String processor() {
+        ProcessUsage.ProcessorTime time = ProcessUsage.processorTime();
+        return Double.isNaN(time.user())
+                ? ""
+                : lines("used_cpu_sys:" + decimal(time.system()), "used_cpu_user:" + decimal(time.user()));
     }
 
     private static String lines(String... lines) {

@@ -2,9 +2,16 @@ package dev.varve.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.server.metrics.LoopMetrics;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.metrics.Protocol;
+import dev.varve.server.metrics.Tally;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 /** The figures of {@code INFO} that monitors and dashboards read. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -73,5 +80,70 @@ class InfoTest extends WaitingFixture {
         assertThat(call(other, "INFO memory"))
                 .containsPattern("used_memory_human:\\d+\\.\\d\\d[MG]\r\n")
                 .containsPattern("used_memory_peak_human:\\d+\\.\\d\\d[MG]\r\n");
+    }
+
+    private long figure(String name) throws Exception {
+        return Long.parseLong(call(other, "INFO").replaceAll("(?s).*\\n" + name + ":(\\d+)\\r.*", "$1"));
+    }
+
+    @Test
+    void eachKeyOfAReadIsOneHitOrMiss() throws Exception {
+        call(other, "SET k v");
+        call(other, "SET large " + "v".repeat(100_000)); // Its read begins again when it has memory.
+        call(other, "HSET h f v");
+        for (String line : new String[] {"GET k", "MGET k none k", "GET large", "HGETALL h", "HGET none f"}) {
+            call(other, line);
+        }
+        http("GET", "/v1/key?key=k", "");
+        until("the read of HTTP is counted", () -> figure("keyspace_hits") >= 6);
+        assertThat(call(other, "INFO")).contains("keyspace_hits:6\r\nkeyspace_misses:2\r\n");
+    }
+
+    @Test
+    void trafficIsCountedInBothDirections() throws Exception {
+        call(other, "SET k " + "v".repeat(100_000));
+        call(other, "GET k");
+        call(other, "GET k");
+        assertThat(figure("total_net_input_bytes")).isBetween(100_000L, 101_000L);
+        assertThat(figure("total_net_output_bytes")).isBetween(200_000L, 210_000L);
+    }
+
+    @Test
+    void ratesAreThoseBetweenTheLastTwoSamples() {
+        LoopMetrics loop = new LoopMetrics();
+        NodeCounts counts = new NodeCounts(List.of(loop), 0);
+        loop.add(Tally.RECEIVED_BYTES, 999);
+        counts.sample(1_000_000_000);
+        for (int i = 0; i < 6; i++) {
+            loop.answered(Protocol.REDIS, OperationKind.OTHER, null, 1, false);
+            loop.add(Tally.RECEIVED_BYTES, 10);
+            loop.add(Tally.SENT_BYTES, 100);
+        }
+        counts.reset(2_000_000_000);
+        counts.sample(3_000_000_000L);
+        assertThat(counts.rates()).isEqualTo(new NodeCounts.Rates(3, 30, 300));
+        assertThat(counts.requests()).isZero();
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void theProcessAndTheLogAreMeasured() throws Exception {
+        assertThat(figure("used_memory_rss")).isBetween(1L << 20, figure("total_system_memory"));
+        assertThat(figure("aof_current_size")).isPositive();
+        assertThat(call(other, "INFO"))
+                .contains("aof_last_write_status:ok", "maxclients:10000")
+                .containsPattern("# CPU\r\nused_cpu_sys:[0-9.]+\r\nused_cpu_user:[0-9.]*[1-9]");
+    }
+
+    @Test
+    void withoutTheRightToMonitorNothingShowsWhatOthersDo() throws Exception {
+        RedisSocket app = connectAs("app", "{'write':''}");
+        String before = call(app, "INFO everything");
+        call(connect(), "SET k v");
+        call(other, "MGET k none");
+        assertThat(call(app, "INFO everything"))
+                .isEqualTo(before)
+                .contains("arch_bits:64")
+                .containsPattern("run_id:[0-9a-f]{40}\r\n");
     }
 }

@@ -12,6 +12,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.storage.Health;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreStats;
 import java.util.Locale;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -80,6 +81,26 @@ public final class ClusterAdmin {
             return Math.max(served.checkpointMicros(), 1000 * served.store().createdMillis());
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
+        }
+    }
+
+    /**
+     * The state of this node's log.
+     *
+     * @param pendingBytes the size of the writes that wait for their commit
+     * @param checkpointMicros see {@link ClusterAdmin#checkpointMicros}
+     */
+    public record LogStatus(boolean takesWrites, long bytes, long pendingBytes, long checkpointMicros) {}
+
+    /** Returns the state of the log, or null while another store replaces this one. */
+    public @Nullable LogStatus logStatus() {
+        try {
+            Store store = served.store();
+            StoreStats stats = store.stats();
+            boolean takesWrites = store.health().state() == Health.State.OK;
+            return new LogStatus(takesWrites, stats.logBytes(), stats.pendingBytes(), checkpointMicros());
+        } catch (StoreException | ServiceException e) {
+            return null;
         }
     }
 
