@@ -235,7 +235,11 @@ final class RandomCommands {
                 && (flushesScripts || List.of("client", "config").contains(command.name()))) {
             return false; // They take effect even if a watched key has changed.
         }
+        if (List.of("client", "hello").contains(command.name()) && words.contains("\u0000")) {
+            return false; // Only Redis 7.0 checks a name beyond a zero byte.
+        }
         return switch (command.name()) {
+            case "wait" -> !words.contains(Long.toString(Long.MAX_VALUE)); // Redis 7.0 lets this timeout overflow.
             case "incrbyfloat" -> words.size() < 2 || FRACTIONS.contains(words.get(1));
             case "setrange" -> words.size() < 3 || words.get(2).length() < 8; // The limit has another name.
             case "hello" -> // Redis 7.0 sets the name even if a later argument is wrong.

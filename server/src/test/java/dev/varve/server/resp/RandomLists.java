@@ -29,12 +29,15 @@ final class RandomLists extends RandomCollections {
         };
     }
 
-    /** Only from 7.2 on does Redis cut the index of {@code LSET} to 32 bits. */
+    /** Only from 7.2 on does Redis cut the index of {@code LSET} to 32 bits, and refuse the lowest rank. */
     @Override
     boolean isComparable(List<String> words) {
         return !redis70
-                || !words.getFirst().equals("LSET")
-                || words.stream().noneMatch(word -> word.matches("-?\\d{19}"));
+                || switch (words.getFirst()) {
+                    case "LSET" -> words.stream().noneMatch(word -> word.matches("-?\\d{19}"));
+                    case "LPOS" -> !words.contains(Long.toString(Long.MIN_VALUE));
+                    default -> true;
+                };
     }
 
     @Override
