@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
@@ -9,6 +10,7 @@ import dev.varve.replication.node.RestartingNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
+import dev.varve.server.metrics.Gauge;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.resp.RespListener;
 import dev.varve.service.ReadPool;
@@ -19,6 +21,8 @@ import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -112,22 +116,27 @@ public final class VarveServer implements AutoCloseable {
         Scripts redis = scripts(options, environment);
         NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis);
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
-        ExecutorService reads = readThreads(options.readThreads());
+        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
+        ThreadShare share = new ThreadShare(options.readThreads());
+        Executor sharedReads = task -> share.execute(reads, task);
         ClientPorts ports = null;
         ServedStore served = null;
         try {
-            ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
+            ReadPool pool = new ReadPool(sharedReads, options.maxQueuedReads());
             ports = new ClientPorts(options, environment, pool, redis, certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            served = open(options, cluster, profile, ofStore, reads, http::awaiting);
+            served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
-            ports.serve(served, secret, certificates.gauges());
+            List<Gauge> gauges = new ArrayList<>(certificates.gauges());
+            gauges.add(new Gauge(
+                    "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));
+            ports.serve(served, secret, gauges);
             WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
             return new VarveServer(options, served, reads, ports, certificates, warmUp);
         } catch (Throwable e) {

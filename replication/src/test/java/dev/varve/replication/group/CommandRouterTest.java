@@ -384,7 +384,8 @@ class CommandRouterTest {
         passTime();
         assertThat(sent).containsExactly("n1 a", "n1 b");
 
-        arrivals.subList(0, 4).stream().toList().forEach(each -> each.answered(new Outcome.Committed(1)));
+        // The large command takes four places.
+        arrivals.subList(0, 7).stream().toList().forEach(each -> each.answered(new Outcome.Committed(1)));
         assertThat(sent).containsExactly("n1 a", "n1 b", "n1 linked", "n1 linked", "n1 large", "n1 large");
     }
 

@@ -2,7 +2,10 @@ package dev.varve.systemtests.requests;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.regex.Matcher;
@@ -21,7 +24,7 @@ record Row(Need need, String line, @Nullable String body) {
     static final String SCRIPT =
             "if ARGV[1] then return redis.call('set',KEYS[1],ARGV[1]) end return redis.call('get',KEYS[1])";
 
-    static final String SCRIPT_SHA = "79b77d2dd7e55c42e8c0694fdacbe2e56e827304";
+    static final String SCRIPT_SHA = sha(SCRIPT);
 
     private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
 
@@ -38,6 +41,15 @@ record Row(Need need, String line, @Nullable String body) {
         MONITOR_AND_READ,
         BACKUP,
         ADMIN
+    }
+
+    /** Returns the name of a script. */
+    static String sha(String script) {
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script.getBytes(ISO_8859_1)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     boolean isRedis() {
@@ -106,6 +118,9 @@ record Row(Need need, String line, @Nullable String body) {
         add(words, group.matches() ? group.group(1) : line, input, 0);
         for (int i = 0; group.matches() && i < input.repeats(); i++) {
             add(words, group.group(2), input, i);
+        }
+        if (group.matches() && !group.group(3).isEmpty()) {
+            add(words, group.group(3), input, 0);
         }
         return words;
     }
