@@ -166,6 +166,9 @@ final class ConnectionCommands {
                 yield Plan.reply(ReplyWriter::ok);
             }
             case "INFO", "LIST" -> {
+                if (subcommand.equals("LIST")) {
+                    ClientQuestion.checkList(arguments);
+                }
                 String line = Clients.line(connection);
                 yield Plan.reply(out -> out.verbatim(line));
             }

@@ -35,6 +35,9 @@ class ClientsTest extends WaitingFixture {
         assertThat(call(other, "CLIENT LIST TYPE pubsub")).hasLineCount(1).contains(" flags=P ", " sub=1 psub=0 ");
         assertThat(call(other, "CLIENT LIST")).contains("name=worker", "flags=P", "cmd=client");
         assertThat(call(other, "CLIENT LIST TYPE odd")).isEqualTo("-ERR Unknown client type 'odd'");
+        call(other, "MULTI");
+        call(other, "CLIENT LIST odd");
+        assertThat(call(other, "EXEC")).contains("-ERR syntax error").doesNotContain("addr=");
     }
 
     @Test
