@@ -262,7 +262,8 @@ final class RandomCommands {
                 words.size() < 3
                         || !words.get(1).equalsIgnoreCase("LOAD")
                         || words.get(2).equals(RELEASE);
-            case "memory", "object" -> words.size() < 3 || !words.get(2).isEmpty();
+            case "memory" -> words.size() < 3 || !words.get(2).isEmpty();
+            case "object" -> words.size() < 3 || words.get(2).equals("o"); // Redis knows that a value was appended to.
             case "command" -> // Redis has more commands, and version 7.0 needs another argument for GETKEYS.
                 words.size() > (words.size() > 1 && words.get(1).equalsIgnoreCase("GETKEYS") ? 3 : 2);
             case "quit", "reset" -> random.nextInt(20) == 0;
