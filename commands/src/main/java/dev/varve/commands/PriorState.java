@@ -80,6 +80,9 @@ final class PriorState implements ReadCosts {
         /** Called when a slow run reads a key from disk, and whether that is its first one. */
         void readsDisk(PendingCommand command, boolean first);
 
+        /** Called now and then by a slow run that computes. */
+        void goesOn();
+
         /** Returns what deletes the keys that have expired. */
         KeyExpiry expiry();
     }
@@ -342,7 +345,7 @@ final class PriorState implements ReadCosts {
         }
     }
 
-    /** Notes that the run deletes a range. Of a long backlog, it looks at as many rows as fit into one write. */
+    /** Notes that the run deletes a range. Of its overdue keys, as many expire first as fit into one write. */
     void replaces(KeyRange range) {
         long earliest = host.expiry().earliestMicros();
         if (!mayHavePassed(earliest)) {
@@ -354,9 +357,10 @@ final class PriorState implements ReadCosts {
         for (long bytes = 0; bytes < state.batchBytesMax(); ) {
             List<byte[]> rows = state.noteKeys(from, to, PAGE_ROWS);
             for (byte[] row : rows) {
-                bytes += USED_KEY_BYTES + row.length;
+                spend(1, 0);
                 byte[] key = DeadlineRow.key(row);
                 if (range.contains(key)) {
+                    bytes += USED_KEY_BYTES + row.length;
                     replacesUnread(key);
                 }
             }
@@ -574,6 +578,7 @@ final class PriorState implements ReadCosts {
             needThread();
             stepsLeft = CLOCK_STEPS;
             requireTime();
+            host.goesOn();
         }
     }
 

@@ -104,6 +104,13 @@ final class Run {
                 && pending.tenant().user().equals(next.pending.tenant().user());
     }
 
+    /** Returns whether the run has failed for its time or its size. Another run would only take as long again. */
+    boolean exceedsLimit() {
+        return prior.wait == null
+                && answer instanceof Outcome.Failed failed
+                && failed.failure().kind() == StoreException.Kind.TOO_LARGE;
+    }
+
     void fail(StoreException failure) {
         answer = new Outcome.Failed(failure);
     }

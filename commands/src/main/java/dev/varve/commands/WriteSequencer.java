@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -60,6 +61,9 @@ public final class WriteSequencer {
 
     /** A command whose runs are stopped or dropped so often fails. */
     static final int RUNS_MAX = 32;
+
+    /** For so long a run may keep the keys of other users from expiring. */
+    private static final long SHELTER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
@@ -123,6 +127,12 @@ public final class WriteSequencer {
     /** A slow run during which no time is logged, since that has ended an earlier run of its command; or null. */
     @GuardedBy("lock")
     private @Nullable Run sheltered;
+
+    @GuardedBy("lock")
+    private long shelteredSinceNanos;
+
+    /** Whether that run holds back a command of another user. Written under the lock. */
+    private volatile boolean holdsBackOthers;
 
     /** The commands that need to log the time, and wait for the end of that run. */
     @GuardedBy("lock")
@@ -439,6 +449,10 @@ public final class WriteSequencer {
         if (prior.passedMicros > passedMicros && sheltered != null) {
             waiting.enqueue(pending);
             heldBack.add(pending);
+            String user = pending.tenant().user();
+            if (!user.equals(sheltered.pending.tenant().user()) && !user.equals(Tenant.SYSTEM.user())) {
+                holdsBackOthers = true;
+            }
             return;
         }
         if (prior.passedMicros > passedMicros && isRefused(pending, logTime(prior.nowMicros()))) {
@@ -656,7 +670,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void startSlowRun(PendingCommand pending) {
         Run run = newRun(pending, true);
-        sheltered = sheltered == null && pending.outrun ? run : sheltered;
+
         pending.waitsFor(null);
         if (endedRun != null && takenRun == null && endedRun.passesThreadTo(run)) {
             takenRun = run;
@@ -691,9 +705,35 @@ public final class WriteSequencer {
             if (late != null) {
                 run.fail(late);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended while it waited for a thread.
+                if (run.pending.outrun) {
+                    shelter(run);
+                }
                 run.run();
             }
         }
+    }
+
+    private void shelter(Run run) {
+        lock.lock();
+        try {
+            if (sheltered == null) {
+                sheltered = run;
+                shelteredSinceNanos = state.nanos();
+            }
+        } finally {
+            lock.unlock();
+        }
+        settleWhatIsLeft();
+    }
+
+    @GuardedBy("lock")
+    private void endShelter() {
+        sheltered = null;
+        holdsBackOthers = false;
+        for (PendingCommand held : heldBack) {
+            waiting.wake(held);
+        }
+        heldBack.clear();
     }
 
     /** Concludes a slow run, or drops it. Returns another one that the caller has to make, or null. */
@@ -705,15 +745,11 @@ public final class WriteSequencer {
             settle();
             endedRun = run;
             if (run == sheltered) {
-                sheltered = null;
-                for (PendingCommand held : heldBack) {
-                    waiting.wake(held);
-                }
-                heldBack.clear();
+                endShelter();
             }
             boolean outrun = run.prior.pendingMicros <= passedMicros;
             run.pending.outrun |= outrun;
-            if (run.upsets != upsets || outrun) {
+            if ((run.upsets != upsets || outrun) && !run.exceedsLimit()) {
                 waiting.wake(run.pending);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 conclude(run);
@@ -747,6 +783,21 @@ public final class WriteSequencer {
                 if (slow) {
                     settleWhatIsLeft();
                 }
+            }
+        }
+
+        @Override
+        public void goesOn() {
+            if (holdsBackOthers) {
+                lock.lock();
+                try {
+                    if (state.nanos() - shelteredSinceNanos > SHELTER_NANOS) {
+                        endShelter();
+                    }
+                } finally {
+                    lock.unlock();
+                }
+                act(settleWithLock());
             }
         }
 

@@ -15,6 +15,7 @@ import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -206,6 +207,52 @@ final class ExpiryTest {
 
         assertThat(finish(renew(A)).counters).containsExactly(0);
         assertThat(log.deadline(A)).isEqualTo(50);
+    }
+
+    /** The second run of a command keeps the time out of the log, so that no further key expires under it. */
+    @Test
+    void aLongRunKeepsAnotherUsersKeysFromExpiringOnlyForAMoment() {
+        finish(expiring(A, 50));
+        finish(expiring(B, 60));
+        List<Answer> others = new ArrayList<>();
+        List<Integer> proposed = new ArrayList<>();
+        Operation slow = new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of(A);
+            }
+
+            @Override
+            public List<byte[]> keysWithValue() {
+                return List.of();
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                view.spend(Integer.MAX_VALUE);
+                var _ = view.get(A);
+                if (log.timeMicros < 50) {
+                    log.timeMicros = 50;
+                    submit(Command.logTime(50));
+                } else if (others.isEmpty()) {
+                    log.commitAll();
+                    log.timeMicros = 60;
+                    others.add(submit(Commands.putIfAbsent(B, ONE).by(new Sender("other", 0, 0))));
+                    proposed.add(log.pending());
+                    log.nanos += TimeUnit.SECONDS.toNanos(1);
+                    view.spend(Integer.MAX_VALUE);
+                    proposed.add(log.pending());
+                }
+                return Result.of(true);
+            }
+        };
+        finish(Commands.transact(slow));
+
+        assertThat(proposed)
+                .satisfiesExactly(
+                        atFirst -> assertThat(atFirst).isZero(),
+                        later -> assertThat(later).isPositive());
+        assertThat(others.getFirst().committed).isPositive();
     }
 
     @Test

@@ -33,6 +33,9 @@ final class OperationsRead {
     /** Whether the last attempt has missed something in memory. */
     private boolean cold;
 
+    /** Whether an attempt has stopped for memory. */
+    private boolean lackedMemory;
+
     /** The keys that the last attempt has found and missed. */
     private int hits;
 
@@ -149,7 +152,9 @@ final class OperationsRead {
     /** Returns the size for the next attempt. It is never so large that the reader refuses it. */
     private long bytesToTry(ReadView stopped) {
         long allowed = stopped.bytes();
-        long refused = (stopped.holdsReply() ? GROWTH * allowed : allowed) + 1;
+        boolean grows = stopped.holdsReply() || lackedMemory; // A script finds its values one by one.
+        lackedMemory = true;
+        long refused = (grows ? GROWTH * allowed : allowed) + 1;
         for (long bytes = refused - 1; bytes > allowed; bytes = (allowed + refused) / 2) {
             try {
                 memoryFor(bytes);

@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -159,6 +160,20 @@ class OperationsReadTest {
         service.read(caller, List.of(new Script(body)), terms, reader);
         reader.answer.join();
         return reader;
+    }
+
+    @Test
+    void aScriptThatReadsManyValuesIsRepeatedOnlyAFewTimes() {
+        for (int i = 0; i < 200; i++) {
+            write(new Operation.Set(row(i), new byte[1000], Expiry.NEVER));
+        }
+        Reader reader = read(
+                Integer.MAX_VALUE,
+                view -> IntStream.range(0, 200)
+                        .mapToLong(i -> requireNonNull(view.get(row(i))).length())
+                        .sum());
+        assertThat(reader.answer.join()).isEqualTo("200000");
+        assertThat(reader.reserved).hasSizeBetween(1, 6);
     }
 
     private static long readAll(KeyView view, boolean keeps, int[] visited) {

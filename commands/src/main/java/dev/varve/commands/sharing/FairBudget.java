@@ -235,6 +235,9 @@ public final class FairBudget {
                 return;
             }
             served = serve(account);
+            if (reserved > 0) {
+                serveFromReserve(served);
+            }
         }
         tell(served);
     }
@@ -303,6 +306,20 @@ public final class FairBudget {
             dequeue(served.getLast());
         }
         return served;
+    }
+
+    /** Offers the reserve to every tenant who waits and holds little enough. */
+    @GuardedBy("this")
+    private void serveFromReserve(List<Waiter> served) {
+        List<Account> modest =
+                queue.stream().takeWhile(account -> account.held <= reserve / 2).toList();
+        for (Account account : modest) {
+            if (!account.waiters.isEmpty() && takeOfReserve(account, account.waiters.getFirst().amount)) {
+                served.add(account.waiters.getFirst());
+                dequeue(served.getLast());
+                served.addAll(serve(account));
+            }
+        }
     }
 
     /** Removes a request from the queue. Its tenant goes behind the others who hold as much. */

@@ -52,6 +52,17 @@ class FairBudgetTest {
     }
 
     @Test
+    void returnedReserveServesATenantBehindALargeRequest() {
+        FairBudget budget = new FairBudget(100, 40);
+        budget.charge(Tenant.SYSTEM, 100);
+        await(budget, EVE, 20);
+        await(budget, BOB, 50);
+        await(budget, ANN, 15);
+        budget.release(EVE, 20);
+        assertThat(granted).containsExactly("eve20", "ann15");
+    }
+
+    @Test
     void theTenantWhoHoldsTheLeastIsServedFirst() {
         FairBudget budget = new FairBudget(100, 0);
         budget.charge(EVE, 100);

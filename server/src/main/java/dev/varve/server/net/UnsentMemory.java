@@ -100,9 +100,16 @@ final class UnsentMemory {
         return usedBytes >= capacity;
     }
 
-    /** Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. */
+    /**
+     * Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. A
+     * user who holds nothing always may. That does not hold for single connections, since thousands begin at once.
+     */
     boolean hasRoom(Tenant tenant) {
-        return !isFull() || budget.held(tenant) < (capacity + capacity / 4 - usedBytes) / 2;
+        if (!isFull()) {
+            return true;
+        }
+        long held = budget.held(tenant);
+        return (held == 0 && tenant.connection() == 0) || held < (capacity + capacity / 4 - usedBytes) / 2;
     }
 
     /** Sets the memory that a client holds, in place of the earlier amount. */

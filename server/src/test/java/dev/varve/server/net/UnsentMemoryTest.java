@@ -43,6 +43,13 @@ class UnsentMemoryTest {
     }
 
     @Test
+    void aUserWhoHoldsNothingIsAlwaysAnswered() {
+        hold("prompt", ANN, 1150, 0);
+        assertThat(memory.hasRoom(ANN)).isFalse();
+        assertThat(memory.hasRoom(Tenant.user("modest"))).isTrue();
+    }
+
+    @Test
     void theSlowestClientsOfTheHeaviestTenantGoFirst() {
         hold("light", BOB, 200, 50);
         hold("prompt", ANN, 400, 0);
