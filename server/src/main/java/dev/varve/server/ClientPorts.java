@@ -169,7 +169,9 @@ final class ClientPorts {
                 findings);
         services = present;
         boolean closed = options.closedWithoutUsers();
-        http.serve(present, new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed));
+        AccessControl access = new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed);
+        loops.network().connectionLimit().setHasUsers(() -> !access.ignoresSecrets());
+        http.serve(present, access);
         if (resp != null) {
             resp.serve(present, new AccessControl(served, audit, adminSecret, resp.requiresSecret(), closed));
         }

@@ -95,7 +95,7 @@ final class Authentication {
                 client.sameMachine(),
                 client.tenant());
         header = authorization;
-        caller = found;
+        caller = client.admit(found);
         return found;
     }
 

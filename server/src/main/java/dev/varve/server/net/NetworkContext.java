@@ -16,7 +16,7 @@ public final class NetworkContext {
     private final Timeouts timeouts;
     private final RequestMemory memory;
     private final UnsentMemory unsent;
-    private final int connectionsMax;
+    private final ConnectionLimit connectionLimit;
     private final LongSupplier ticker;
     private final AnonymousClients anonymousClients;
     private final Traffic traffic;
@@ -39,7 +39,7 @@ public final class NetworkContext {
         this.timeouts = timeouts;
         this.memory = memory;
         this.unsent = new UnsentMemory(memory.capacityBytes(), UnsentMemory::isDirectMemoryScarce);
-        this.connectionsMax = connectionsMax;
+        this.connectionLimit = new ConnectionLimit(connectionsMax);
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
         this.anonymousClients = new AnonymousClients(wallClock);
@@ -64,8 +64,9 @@ public final class NetworkContext {
         return unsent.hasRoom(tenant);
     }
 
-    int connectionsMax() {
-        return connectionsMax;
+    /** The limit of connections. */
+    public ConnectionLimit connectionLimit() {
+        return connectionLimit;
     }
 
     LongSupplier ticker() {

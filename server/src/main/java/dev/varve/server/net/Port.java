@@ -78,10 +78,10 @@ public final class Port {
     }
 
     private @Nullable Problem refusal(int open) {
-        int limit = loops.network().connectionsMax();
-        if (open > limit) {
+        ConnectionLimit limit = loops.network().connectionLimit();
+        if (!limit.accepts(open)) {
             return Refusals.tooManyConnections(
-                    "The limit of " + limit + " connections is reached.", "a larger --max-connections");
+                    "The limit of " + limit.max() + " connections is reached.", "a larger --max-connections");
         }
         return descriptors.scarce()
                 ? Refusals.tooManyConnections(

@@ -3,6 +3,7 @@ package dev.varve.server.net;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
+import dev.varve.service.ServiceException;
 import io.netty.channel.Channel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -21,12 +22,18 @@ public final class RemoteClient {
     private final int port;
     private final boolean sameMachine;
     private final Tenant tenant;
+    private final Channel channel;
+
+    /** The user against whose connections this one counts, or null. */
+    private @Nullable Tenant counted;
 
     /** When the connection last said so. */
     private long notedNanos;
 
     public RemoteClient(EventLoopContext loop, Channel channel) {
         this.loop = loop;
+        this.channel = channel;
+        channel.closeFuture().addListener(closed -> uncount());
         this.tenant = loop.network().newTenant();
         this.notedNanos = loop.now() - NOTED_NANOS;
         InetAddress client = address(channel.remoteAddress());
@@ -66,6 +73,36 @@ public final class RemoteClient {
             return last.tenant();
         }
         return access == null || access.ignoresSecrets() ? tenant : Tenant.ANONYMOUS;
+    }
+
+    /**
+     * Counts the connection for the user of a request, and returns that user.
+     *
+     * @throws ServiceException if the user cannot have more connections. This one then closes after its answer
+     */
+    public Caller admit(Caller caller) {
+        Tenant user = caller.tenant();
+        if (user.connection() != 0 || user.equals(counted) || !channel.isOpen()) {
+            return caller;
+        }
+        uncount();
+        ConnectionLimit limit = loop.network().connectionLimit();
+        if (!limit.tryAdd(user)) {
+            channel.pipeline().get(Connection.class).takeNoMore();
+            throw new ServiceException(
+                    ServiceException.Kind.OVERLOADED,
+                    "the limit of " + limit.max()
+                            + " connections is reached. Use fewer connections, or start the server with a larger --max-connections");
+        }
+        counted = user;
+        return caller;
+    }
+
+    private void uncount() {
+        if (counted != null) {
+            loop.network().connectionLimit().remove(counted);
+            counted = null;
+        }
     }
 
     /** True if the client runs on this machine. */

@@ -14,6 +14,7 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,6 +65,13 @@ final class UnsentMemory {
 
     @GuardedBy("this")
     private final Map<Client, Charge> charges = new HashMap<>();
+
+    /** The closed connections that no line of the log has counted yet. It gets at most one a second. */
+    @GuardedBy("this")
+    private long unlogged;
+
+    @GuardedBy("this")
+    private @Nullable Long loggedNanos;
 
     /** When the budget last had room. */
     @GuardedBy("this")
@@ -166,12 +174,15 @@ final class UnsentMemory {
             }
         }
         usedBytes = budget.used();
-        if (evicted > 0) {
+        unlogged += evicted;
+        if (unlogged > 0 && (loggedNanos == null || now - loggedNanos >= GRACE_NANOS)) {
             logger.info(
-                    "Closing {} connections that read too slowly, because unsent answers and messages have filled"
+                    "Closed {} connections that read too slowly, because unsent answers and messages have filled"
                             + " their {} bytes (--memory)",
-                    evicted,
+                    unlogged,
                     capacity);
+            unlogged = 0;
+            loggedNanos = now;
         }
     }
 

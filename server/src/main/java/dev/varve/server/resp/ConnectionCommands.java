@@ -40,6 +40,8 @@ final class ConnectionCommands {
         } catch (ServiceException e) {
             if (e.kind() == ServiceException.Kind.UNAUTHENTICATED) {
                 throw CommandException.unauthenticated(WRONG_SECRET);
+            } else if (e.kind() == ServiceException.Kind.OVERLOADED) {
+                throw new CommandException("ERR " + e.getMessage());
             }
             throw e;
         }

@@ -51,7 +51,7 @@ final class Login {
     void login(String newSecret) {
         // No valid secret is so long. A server without users takes any, and keeps it in case that it gets some.
         String kept = newSecret.substring(0, Math.min(newSecret.length(), Arguments.KEPT_BYTES_MAX));
-        caller = access().caller(kept, client.address(), client.sameMachine(), client.tenant());
+        caller = client.admit(access().caller(kept, client.address(), client.sameMachine(), client.tenant()));
         secret = kept;
     }
 
@@ -74,7 +74,7 @@ final class Login {
     Caller caller() {
         Caller known = caller;
         if (known == null || !known.isCurrent()) {
-            known = access().caller(secret, client.address(), client.sameMachine(), client.tenant());
+            known = client.admit(access().caller(secret, client.address(), client.sameMachine(), client.tenant()));
             caller = known;
         }
         return known;

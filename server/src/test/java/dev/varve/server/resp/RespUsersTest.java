@@ -101,6 +101,37 @@ class RespUsersTest {
     }
 
     @Test
+    void aUserWhoHasAllConnectionsLocksNobodyElseOut(@TempDir Path directory) throws Exception {
+        VarveServer usual = server;
+        List<RedisSocket> open = new ArrayList<>();
+        try (VarveServer small = new StoppedTime()
+                .start(ServerOptions.builder(directory)
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .maxConnections(64)
+                        .build())) {
+            server = small;
+            String greedy = add(null, "greedy", "{\"write\":\"a/\"}");
+            String modest = add(null, "modest", "{\"write\":\"b/\"}");
+            String reply = "+OK";
+            while (reply.equals("+OK")) {
+                open.add(connect(null));
+                reply = open.getLast().call("AUTH", greedy);
+            }
+            assertThat(reply).contains("limit of 64 connections", "--max-connections");
+            assertThat(open).as("beside that of HTTP, and with the refused one").hasSize(64);
+            try (RedisSocket other = connect(modest)) {
+                assertThat(other.call("SET", "b/key", "1")).isEqualTo("+OK");
+            }
+        } finally {
+            server = usual;
+            for (RedisSocket client : open) {
+                client.close();
+            }
+        }
+    }
+
+    @Test
     void aPipelinedWriteHasTheRightsOfTheUserWhoSentIt() throws Exception {
         String nobody = add(admin, "nobody-else", "");
         String large = "x".repeat(100_000);
