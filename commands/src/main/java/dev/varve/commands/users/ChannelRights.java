@@ -42,7 +42,7 @@ public final class ChannelRights {
 
     /** Returns whether only a node may send messages on a channel. */
     public static boolean isOfSentinel(byte[] channel) {
-        return channel.length > 0 && (channel[0] == '+' || channel[0] == '-')
+        return (channel.length > 0 && (channel[0] == '+' || channel[0] == '-'))
                 ? SENTINEL_EVENTS.contains(new String(channel, 1, channel.length - 1, ISO_8859_1))
                 : Arrays.equals(channel, SENTINEL_HELLO);
     }

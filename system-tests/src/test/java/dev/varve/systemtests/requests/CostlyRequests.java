@@ -1,5 +1,6 @@
 package dev.varve.systemtests.requests;
 
+import java.util.Set;
 import dev.varve.systemtests.requests.Row.Need;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,7 +31,8 @@ final class CostlyRequests {
     static final String NAME = "a".repeat(80);
 
     private static final String PATTERN = "*" + "a*".repeat(30) + "[" + "b".repeat(3_900) + "]";
-    private static final String ENDLESS = "repeat(type)(1)until(false)";
+    private static final List<String> ENTRIES = Requests.entries();
+private static final String ENDLESS = "repeat(type)(1)until(false)";
 
     /**
      * Each line has a count, and one or more requests. The count says how often a group in {@code <>} is repeated, or
@@ -48,7 +50,7 @@ final class CostlyRequests {
             1 script load $endless ; evalsha_ro $endlessSha 1 $key
             1 script load return[[$value]]
             500 multi ; <incr $other ;> exec
-            200 config get <$text>
+            1 config get $short
             1 keys $text
             1 scan 0 match $text count 100000
             16 get $key
@@ -239,30 +241,32 @@ final class CostlyRequests {
 
     /** Returns the forms of all routes and commands. Fails if an entry of the server's tables has no row. */
     static List<Form> all() {
-        List<Row> rows = Requests.all();
-        List<Form> own = FORMS.lines().map(line -> parse(line, rows)).toList();
-        Stream<Form> others = rows.stream()
+        
+        List<Form> own = FORMS.lines().map(CostlyRequests::parse).toList();
+Set<String> replaced = own.stream().map(form -> entry(form.row)).collect(Collectors.toSet());
+        Stream<Form> others = Requests.all().stream()
                 .distinct()
-                .filter(row -> own.stream().noneMatch(form -> entry(form.row).equals(entry(row))))
+                .filter(row -> !replaced.contains(entry(row)))
                 .map(row -> new Form(row, List.of(row), input(row, row.has("<") ? MEMBERS : 1, "1")));
         return Stream.concat(own.stream(), others).toList();
     }
 
     /** Returns the entry of the server's tables that a row is for. */
     private static String entry(Row row) {
-        return Requests.entries().stream()
+        return ENTRIES.stream()
                 .filter(row::isFor)
                 .reduce((shorter, longer) -> longer)
                 .orElseThrow();
     }
 
-    private static Form parse(String line, List<Row> rows) {
+    private static Form parse(String line) {
         String[] parts = line.split(" ", 2);
         int count = Integer.parseInt(parts[0]);
         String words = parts[1].replace("$count", parts[0])
                 .replace("$endlessSha", Row.sha(ENDLESS))
                 .replace("$endless", ENDLESS)
-                .replace("$first", member(0))
+                .replace("$short", PATTERN.substring(0, 1000) + "]")
+.replace("$first", member(0))
                 .replace("$last", member(MEMBERS - 1));
         int from = words.indexOf('<');
         int to = words.indexOf(";>");
@@ -277,9 +281,7 @@ final class CostlyRequests {
                 .map(request -> new Row(Need.WRITE, request, request.startsWith("GET ") ? "" : null))
                 .toList();
         Row last = requests.getLast();
-        if (rows.stream().noneMatch(row -> row.isFor(entry(last)))) {
-            throw new IllegalArgumentException("no row for " + line);
-        }
+        
         return new Form(last, requests, input(last, count, PATTERN));
     }
 

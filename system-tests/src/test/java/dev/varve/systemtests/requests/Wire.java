@@ -226,8 +226,11 @@ final class Wire implements AutoCloseable {
         return rest.toString();
     }
 
-    @Override
-    public void close() throws IOException {
+    /** Lets {@link #close} reset the connection. The server then need not find out whether the client still reads. */
+void resetOnClose() throws IOException { plain.setSoLinger(true, 0); }
+
+@Override
+public void close() throws IOException {
         plain.close();
     }
 }
