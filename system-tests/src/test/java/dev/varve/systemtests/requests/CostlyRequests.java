@@ -1,10 +1,10 @@
 package dev.varve.systemtests.requests;
 
-import java.util.Set;
 import dev.varve.systemtests.requests.Row.Need;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -32,7 +32,7 @@ final class CostlyRequests {
 
     private static final String PATTERN = "*" + "a*".repeat(30) + "[" + "b".repeat(3_900) + "]";
     private static final List<String> ENTRIES = Requests.entries();
-private static final String ENDLESS = "repeat(type)(1)until(false)";
+    private static final String ENDLESS = "repeat(type)(1)until(false)";
 
     /**
      * Each line has a count, and one or more requests. The count says how often a group in {@code <>} is repeated, or
@@ -241,9 +241,9 @@ private static final String ENDLESS = "repeat(type)(1)until(false)";
 
     /** Returns the forms of all routes and commands. Fails if an entry of the server's tables has no row. */
     static List<Form> all() {
-        
+
         List<Form> own = FORMS.lines().map(CostlyRequests::parse).toList();
-Set<String> replaced = own.stream().map(form -> entry(form.row)).collect(Collectors.toSet());
+        Set<String> replaced = own.stream().map(form -> entry(form.row)).collect(Collectors.toSet());
         Stream<Form> others = Requests.all().stream()
                 .distinct()
                 .filter(row -> !replaced.contains(entry(row)))
@@ -266,7 +266,7 @@ Set<String> replaced = own.stream().map(form -> entry(form.row)).collect(Collect
                 .replace("$endlessSha", Row.sha(ENDLESS))
                 .replace("$endless", ENDLESS)
                 .replace("$short", PATTERN.substring(0, 1000) + "]")
-.replace("$first", member(0))
+                .replace("$first", member(0))
                 .replace("$last", member(MEMBERS - 1));
         int from = words.indexOf('<');
         int to = words.indexOf(";>");
@@ -281,7 +281,7 @@ Set<String> replaced = own.stream().map(form -> entry(form.row)).collect(Collect
                 .map(request -> new Row(Need.WRITE, request, request.startsWith("GET ") ? "" : null))
                 .toList();
         Row last = requests.getLast();
-        
+
         return new Form(last, requests, input(last, count, PATTERN));
     }
 

@@ -32,7 +32,7 @@ final class Neighbour implements AutoCloseable {
         this.secret = secret;
         http = new Wire(httpPort, null);
         watch = new Wire(httpPort, null);
-watch.resetOnClose();
+        watch.resetOnClose();
         redis = login(redisPort, secret);
         blocked = login(redisPort, secret);
         subscriber = login(redisPort, secret);

@@ -203,14 +203,16 @@ class NeighboursTest {
     }
 
     private static void requireLegal(Form form, Wire reader) {
-try {
-for (Row request : form.requests()) { assertThat(reader.answer(request).toString()).doesNotMatch(ILLEGAL); }
-} catch (IOException closed) {
-// This connection is the greedy user's, too, and has not read for a while. So the server may close it.
-}
-}
+        try {
+            for (Row request : form.requests()) {
+                assertThat(reader.answer(request).toString()).doesNotMatch(ILLEGAL);
+            }
+        } catch (IOException closed) {
+            // This connection is the greedy user's, too, and has not read for a while. So the server may close it.
+        }
+    }
 
-/** A request takes the memory for its whole body before that arrives. */
+    /** A request takes the memory for its whole body before that arrives. */
     private void besideUnfinished(Row row) throws IOException {
         Input input = Input.under(CostlyRequests.PREFIX).withBytes(CostlyRequests.LARGE);
         byte[] whole = withLogin(row, secret("greedy"), row.bytes(input, secret("greedy")));

@@ -227,10 +227,12 @@ final class Wire implements AutoCloseable {
     }
 
     /** Lets {@link #close} reset the connection. The server then need not find out whether the client still reads. */
-void resetOnClose() throws IOException { plain.setSoLinger(true, 0); }
+    void resetOnClose() throws IOException {
+        plain.setSoLinger(true, 0);
+    }
 
-@Override
-public void close() throws IOException {
+    @Override
+    public void close() throws IOException {
         plain.close();
     }
 }
