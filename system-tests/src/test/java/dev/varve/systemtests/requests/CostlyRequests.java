@@ -22,6 +22,8 @@ final class CostlyRequests {
     /** The members of a collection, and the repetitions of a group of arguments. */
     static final int MEMBERS = 2_000;
 
+    private static final int RIGHTS = 100;
+
     static final String PREFIX = "greedy/";
     static final String KEY = PREFIX + "key";
     static final String OTHER = PREFIX + "second";
@@ -51,6 +53,8 @@ final class CostlyRequests {
             1 script load return[[$value]]
             500 multi ; <incr $other ;> exec
             1 config get $short
+            500 command info <set>
+            1 append $key 1
             1 keys $text
             1 scan 0 match $text count 100000
             16 get $key
@@ -247,8 +251,12 @@ final class CostlyRequests {
         Stream<Form> others = Requests.all().stream()
                 .distinct()
                 .filter(row -> !replaced.contains(entry(row)))
-                .map(row -> new Form(row, List.of(row), input(row, row.has("<") ? MEMBERS : 1, "1")));
+                .map(row -> new Form(row, List.of(row), input(row, repeats(row), "1")));
         return Stream.concat(own.stream(), others).toList();
+    }
+
+    private static int repeats(Row row) {
+        return !row.has("<") ? 1 : row.isFor("PUT /v1/users/{id}") ? RIGHTS : MEMBERS;
     }
 
     /** Returns the entry of the server's tables that a row is for. */

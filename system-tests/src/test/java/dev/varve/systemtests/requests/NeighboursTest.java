@@ -247,14 +247,23 @@ class NeighboursTest {
     private void flood(Row row, Neighbour neighbour) throws IOException {
         String command = row.isFor("ssubscribe") ? "SPUBLISH" : row.isRedis() ? "PUBLISH" : "SET";
         try (Wire wire = Neighbour.login(redisPort, secret("greedy"))) {
-            for (int i = 0; i < 24; i++) {
-                wire.call(command, CostlyRequests.KEY, CostlyRequests.LARGE);
+            for (int i = 0; i < 24 && sends(wire, command); i++) {
                 if (i % 8 == 7) {
                     neighbour.work(true);
                 }
             }
         }
         planted = null;
+    }
+
+    /** Returns false if the server has closed the connection, since its user has no memory left for the command. */
+    private static boolean sends(Wire wire, String command) {
+        try {
+            wire.call(command, CostlyRequests.KEY, CostlyRequests.LARGE);
+            return true;
+        } catch (IOException closed) {
+            return false;
+        }
     }
 
     /** Gives the greedy user many small keys, and two keys with the given data. */
