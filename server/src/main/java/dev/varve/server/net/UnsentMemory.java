@@ -136,12 +136,11 @@ final class UnsentMemory {
     }
 
     /** Evicts slow clients if the budget is full. Called some times a second. */
-    void relieve(long now) {
+    synchronized void relieve(long now) {
         if (isFull()) {
-            synchronized (this) {
-                evict(capacity - capacity / 8, GRACE_NANOS, now);
-            }
+            evict(capacity - capacity / 8, GRACE_NANOS, now);
         }
+        log(now);
     }
 
     @GuardedBy("this")
@@ -175,6 +174,10 @@ final class UnsentMemory {
         }
         usedBytes = budget.used();
         unlogged += evicted;
+    }
+
+    @GuardedBy("this")
+    private void log(long now) {
         if (unlogged > 0 && (loggedNanos == null || now - loggedNanos >= GRACE_NANOS)) {
             logger.info(
                     "Closed {} connections that read too slowly, because unsent answers and messages have filled"
