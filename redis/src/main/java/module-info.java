@@ -3,6 +3,7 @@ module dev.varve.redis {
     requires transitive dev.varve.commands;
     requires dev.varve.lua;
     requires dev.varve.storage;
+    requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;
 
     exports dev.varve.redis;
