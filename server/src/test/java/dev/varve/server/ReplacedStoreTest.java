@@ -89,6 +89,7 @@ class ReplacedStoreTest {
                             .send(new byte[MIB]));
                 }
                 SlowClientTest.awaitMetric(ports.http().address(), "varve_request_memory_bytes", 16L * MIB);
+                SlowClientTest.useUpReserve(ports.loops().network().memory().large());
                 reader.send(head(request));
                 SlowClientTest.awaitMetric(ports.http().address(), "varve_requests_waiting_for_memory", 1);
 

@@ -5,6 +5,8 @@ import static dev.varve.server.RawClient.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.server.RawClient.Answer;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufAllocatorMetricProvider;
@@ -112,6 +114,13 @@ class SlowClientTest {
                 assertThat(answer.header("retry-after")).isNotEmpty();
             }
             assertThat(first.exchange(head("GET /livez")).status()).isEqualTo(200);
+        }
+    }
+
+    /** Lets many other tenants take the reserve of a full budget for good, so that every request has to wait. */
+    static void useUpReserve(FairBudget budget) {
+        for (long bytes = budget.capacity(), tenant = 1; bytes > 0; tenant++) {
+            bytes = budget.tryTake(Tenant.connection(tenant), bytes) ? bytes : bytes / 2;
         }
     }
 

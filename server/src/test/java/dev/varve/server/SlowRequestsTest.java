@@ -217,9 +217,7 @@ class SlowRequestsTest {
         RawClient http = http();
         RawClient redis = redis();
         assertThat(small.tryTake(Tenant.SYSTEM, all)).isTrue();
-        for (long bytes = all, tenant = 1; bytes > 0; tenant++) { // Uses up the reserve.
-            bytes = small.tryTake(Tenant.connection(tenant), bytes) ? bytes : bytes / 2;
-        }
+        SlowClientTest.useUpReserve(small);
 
         http.send(put("a", "v"));
         redis.send("SET b v\r\n");

@@ -45,8 +45,9 @@ class SuitesTest {
             Path sources = module.resolve("src/test/java/dev/varve");
             for (Path file : Files.isDirectory(sources) ? files(sources, Integer.MAX_VALUE) : List.<Path>of()) {
                 String name = sources.relativize(file).toString();
-                if (name.endsWith(".java")
-                        && PROOF.matcher(Files.readString(file)).find()) {
+                String source = name.endsWith(".java") ? Files.readString(file) : "";
+                // The proofs of an abstract class run with its subclasses.
+                if (PROOF.matcher(source).find() && !source.contains("\nabstract class ")) {
                     proofs.add(name.replace(".java", "").replace('/', '.'));
                 }
             }

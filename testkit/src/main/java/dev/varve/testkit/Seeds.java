@@ -1,5 +1,6 @@
 package dev.varve.testkit;
 
+import dev.varve.storage.io.Ticker;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
@@ -53,7 +54,8 @@ public final class Seeds {
 
     /** Returns a new seed for each run, unless {@code varve.seed} or {@code varve.sample} chooses one. */
     public static long fresh() {
-        return Long.getLong("varve.seed", SAMPLE != 0 ? SAMPLE + 1 : System.nanoTime() >>> 1);
+        return Long.getLong(
+                "varve.seed", SAMPLE != 0 ? SAMPLE + 1 : Ticker.system().nanos() >>> 1);
     }
 
     /**
