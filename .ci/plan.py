@@ -10,7 +10,7 @@ import pathlib
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # The time for chosen suites, beyond that for the suites of every run.
-CHOSEN_MINUTES = 8
+CHOSEN_MINUTES = 5
 
 
 @dataclasses.dataclass(eq=False)
@@ -92,7 +92,7 @@ def minutes(plan):
     return lanes.pop("", 0) + max(lanes.values(), default=0)
 
 
-def choose(suites, commit, changed_files):
+def choose(suites, commit, changed_files, chosen_minutes=CHOSEN_MINUTES):
     """Returns the suites of an ordinary run. `changed_files` is None if any file may have changed."""
     def changed(suite):
         return changed_files is None or any(map(suite.concerns, changed_files))
@@ -101,7 +101,7 @@ def choose(suites, commit, changed_files):
         return not changed(suite), hashlib.sha256(f"{commit} {suite.name}".encode()).digest()
 
     plan = with_needs(suites, [suite for suite in suites.values() if suite.when == "always"])
-    limit = minutes(plan) + CHOSEN_MINUTES
+    limit = minutes(plan) + chosen_minutes
     for suite in sorted(suites.values(), key=rank):
         if suite.when == "chosen" or (suite.when == "changed" and changed(suite)):
             longer = with_needs(suites, [*plan, suite])

@@ -49,7 +49,7 @@ SUITES = plan.parse("""
 
 
 def chosen(commit, *changed_files):
-    return {suite.name for suite in plan.choose(SUITES, commit, changed_files)}
+    return {suite.name for suite in plan.choose(SUITES, commit, changed_files, chosen_minutes=8)}
 
 
 class ChoiceTest(unittest.TestCase):
