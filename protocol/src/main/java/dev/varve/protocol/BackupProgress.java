@@ -1,14 +1,12 @@
 package dev.varve.protocol;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.core.JacksonException;
 
 /**
- * How far backups have come: the body and the answer of {@value Routes#BACKUP_STATUS}. An unknown time is null.
+ * How far the backups in a repository have come: a part of its {@link RepositoryStatus}. An unknown time is null.
  *
  * @param backup the time of the newest backup
  * @param archive all writes before this time are archived
@@ -112,20 +110,25 @@ public record BackupProgress(
     }
 
     public String toJson() {
-        return JsonWriter.line(json -> {
-            json.time("backup", backup);
-            json.time("archive", archive);
-            json.time("verified", verified);
-            json.objects("periods", periods, Period::write);
-            json.objects("backups", backups, Backup::write);
-            json.number("damagedObjects", damagedObjects);
-            json.time("reported", reported);
-        });
+        return JsonWriter.line(this::write);
+    }
+
+    void write(JsonWriter json) {
+        json.time("backup", backup);
+        json.time("archive", archive);
+        json.time("verified", verified);
+        json.objects("periods", periods, Period::write);
+        json.objects("backups", backups, Backup::write);
+        json.number("damagedObjects", damagedObjects);
+        json.time("reported", reported);
     }
 
     /** Reads the answer of a server. */
     public static BackupProgress parse(String text) {
-        JsonFields json = JsonFields.parse(text);
+        return read(JsonFields.parse(text));
+    }
+
+    static BackupProgress read(JsonFields json) {
         return new BackupProgress(
                 json.optionalTime("backup"),
                 json.optionalTime("archive"),
@@ -136,53 +139,42 @@ public record BackupProgress(
                 json.optionalTime("reported"));
     }
 
-    /**
-     * Reads the body of a request. Unknown members are ignored, since the command may be newer than the server.
-     *
-     * @throws ProblemException if it has another form
-     */
-    public static BackupProgress parseBody(byte[] body) {
-        BackupProgress report;
-        try {
-            report = parse(new String(body, StandardCharsets.UTF_8));
-        } catch (JacksonException | UnexpectedAnswerException e) {
-            throw malformed("The body is not a JSON object with times and periods.");
+    /** @throws ProblemException if a server must not take this report */
+    void check() {
+        if (periods.size() > PERIODS_MAX) {
+            throw malformed("The body has " + periods.size() + " periods; the limit is " + PERIODS_MAX + ".");
         }
-        if (report.periods.size() > PERIODS_MAX) {
-            throw malformed("The body has " + report.periods.size() + " periods; the limit is " + PERIODS_MAX + ".");
+        if (backups.size() > BACKUPS_MAX) {
+            throw malformed("The body has " + backups.size() + " backups; the limit is " + BACKUPS_MAX + ".");
         }
-        if (report.backups.size() > BACKUPS_MAX) {
-            throw malformed("The body has " + report.backups.size() + " backups; the limit is " + BACKUPS_MAX + ".");
-        }
-        if (report.damagedObjects != null && report.damagedObjects < 0) {
+        if (damagedObjects != null && damagedObjects < 0) {
             throw malformed("The number of damaged objects is negative.");
         }
-        for (Backup backup : report.backups) {
-            checkTime(backup.time);
-            if (!BACKUP_NAME.matcher(backup.name).matches() || backup.sizeBytes < 0) {
+        for (Backup each : backups) {
+            checkTime(each.time);
+            if (!BACKUP_NAME.matcher(each.name).matches() || each.sizeBytes < 0) {
                 throw malformed("A backup needs a name of 1 to 80 letters, digits, '.', '_' and '-', and a size.");
             }
         }
-        checkTime(report.backup);
-        checkTime(report.archive);
-        checkTime(report.verified);
-        for (Period period : report.periods) {
+        checkTime(backup);
+        checkTime(archive);
+        checkTime(verified);
+        for (Period period : periods) {
             checkTime(period.from);
             checkTime(period.to);
             if (period.to.isBefore(period.from)) {
                 throw malformed("A period ends before it begins.");
             }
         }
-        return report;
     }
 
-    private static void checkTime(@Nullable Instant time) {
+    static void checkTime(@Nullable Instant time) {
         if (time != null && (time.isBefore(Instant.EPOCH) || time.isAfter(LAST_TIME))) {
             throw malformed("The time " + time + " is not between the years 1970 and 9999.");
         }
     }
 
-    private static ProblemException malformed(String detail) {
+    static ProblemException malformed(String detail) {
         return new ProblemException(
                 ErrorCode.MALFORMED_BODY,
                 detail,

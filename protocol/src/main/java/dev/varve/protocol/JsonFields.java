@@ -110,6 +110,10 @@ final class JsonFields {
         return has(name) ? time(name) : null;
     }
 
+    <T> @Nullable T optionalObject(String name, Function<JsonFields, T> reader) {
+        return has(name) ? reader.apply(cast(name, required(name), JsonFields.class, "an object")) : null;
+    }
+
     /** An array of strings; empty if it is missing. */
     List<String> texts(String name) {
         return array(name).stream()

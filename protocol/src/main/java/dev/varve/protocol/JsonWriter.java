@@ -58,6 +58,16 @@ final class JsonWriter {
         }
     }
 
+    /** @param fields writes the fields of the value, unless it is null */
+    <T> void object(String name, @Nullable T value, BiConsumer<T, JsonWriter> fields) {
+        name(name);
+        if (value == null) {
+            json.append("null");
+        } else {
+            object(json, inner -> fields.accept(value, inner));
+        }
+    }
+
     void texts(String name, List<String> values) {
         array(name, values, value -> JsonText.quote(json, value));
     }

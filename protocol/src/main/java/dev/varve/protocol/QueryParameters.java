@@ -52,12 +52,18 @@ public final class QueryParameters {
     /** How far a history goes back: {@code 10m} or {@code 1d}. */
     public static final String PERIOD = "period";
 
+    /** The kinds of events, separated by commas. */
+    public static final String KIND = "kind";
+
     public static final String SEPARATOR = "separator";
     public static final String SEPARATOR64 = "separator64";
 
     // ---- Backups ----
 
-    /** The index of the last log entry that an archive has. */
+    /** The name of a repository in the status of backups. */
+    public static final String REPOSITORY = "repository";
+
+    /** The index of the last log entry that an archive has, or the time of the oldest event. */
     public static final String FROM = "from";
 
     /** Where in a file its download begins. */

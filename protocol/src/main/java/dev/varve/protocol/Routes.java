@@ -50,6 +50,7 @@ public final class Routes {
     public static final String TOP = "/v1/admin/top";
     public static final String USAGE = "/v1/admin/usage";
     public static final String FINDINGS = "/v1/admin/findings";
+    public static final String EVENTS = "/v1/admin/events";
 
     // ---- The cluster ----
 

@@ -17,6 +17,7 @@ import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.FileKind;
@@ -194,15 +195,13 @@ public final class NodeSource implements BackupSource {
                 .map(each -> new BackupProgress.Backup(
                         each.name().toString(), each.name().time(), each.sizeBytes(), each.spoiled()))
                 .toList();
-        String json = new BackupProgress(
-                        status.backup(),
-                        status.archive(),
-                        status.verified(),
-                        periods,
-                        backups,
-                        status.damagedObjects(),
-                        null)
-                .toJson();
+        BackupProgress progress = new BackupProgress(
+                status.backup(), status.archive(), status.verified(), periods, backups, status.damagedObjects(), null);
+        BackupStatus.Drill last = status.drill();
+        RepositoryStatus.Drill drill = last == null
+                ? null
+                : new RepositoryStatus.Drill(last.time(), last.duration(), last.moment(), last.error());
+        String json = new RepositoryStatus(null, progress, null, List.of(), List.of(), drill).toJson();
         node.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 

@@ -2,11 +2,11 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
-import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
@@ -147,7 +147,8 @@ final class BackupEndpoints {
     }
 
     private static void report(HttpConnection connection, Request request, byte[] body) {
-        backups(connection).report(request.caller(), BackupProgress.parseBody(body));
+        backups(connection)
+                .report(request.caller(), RepositoryStatus.parseBody(body).progress());
         connection.noContent(request);
     }
 
