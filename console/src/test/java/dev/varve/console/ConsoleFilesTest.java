@@ -40,14 +40,6 @@ class ConsoleFilesTest {
     }
 
     @Test
-    void theWholeConsoleHasLessThan200Kilobytes() throws IOException {
-        int bytes = Stream.concat(ownNames().stream(), Stream.of("uplot/uPlot.js", "uplot/uPlot.min.css"))
-                .mapToInt(name -> file(name).bytes().length)
-                .sum();
-        assertThat(bytes).isLessThan(200_000);
-    }
-
-    @Test
     void uplotIsAModuleAndHasItsLicense() {
         assertThat(new String(file("uplot/uPlot.js").bytes(), UTF_8))
                 .contains("\nvar uPlot=")

@@ -31,6 +31,8 @@ public enum HistorySeries {
     /** Log, value segments and tables. */
     FILE_BYTES("fileBytes", "B"),
     LIVE_BYTES("liveBytes", "B"),
+    /** The log that is kept for recovery, watches, the archive and other nodes. It is part of both series before. */
+    KEPT_LOG_BYTES("keptLogBytes", "B"),
     /** The free space of the file system with the data. */
     FREE_BYTES("freeBytes", "B"),
     HEAP_BYTES("heapBytes", "B"),
@@ -53,6 +55,11 @@ public enum HistorySeries {
     HistorySeries(String label, String unit) {
         this.label = label;
         this.unit = unit;
+    }
+
+    /** Returns the name of the series in which a leader reports the lag of a member that does not answer. */
+    public static String lagOf(String member) {
+        return LAG.label + ":" + member;
     }
 
     /** The name in JSON. */

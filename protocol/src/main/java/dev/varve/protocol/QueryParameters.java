@@ -31,6 +31,8 @@ public final class QueryParameters {
     public static final String ITEMS = "items";
     public static final String DELIMITER = "delimiter";
     public static final String DELIMITER64 = "delimiter64";
+    public static final String FOLDERS = "folders";
+    public static final String GROUPS = "groups";
     public static final String SIZES = "sizes";
     public static final String READABLE_ONLY = "readable_only";
     public static final String ALL = "all";

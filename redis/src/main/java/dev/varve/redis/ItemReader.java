@@ -2,9 +2,13 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
+import dev.varve.redis.streams.Group;
+import dev.varve.redis.streams.Layout;
+import dev.varve.redis.streams.Stream;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Function;
 
 /**
  * Reads the {@link Items} of a collection that does not change, in parts. A part has about {@value #PART_BYTES} bytes
@@ -25,17 +29,19 @@ public final class ItemReader {
     private static final int STRING_BYTES = 3;
 
     private final Rows rows;
-    private final Items items;
-    private final boolean membersOnly;
+    private final Function<Rows.Row, List<byte[]>> itemOf;
+    private final boolean whole;
+    private final boolean descending;
     private final int itemsMax;
 
     /** Whether the rows are visited as they were inserted, which a small hash or set shows to its clients. */
     private final boolean asInserted;
 
-    /** The position: the number of visited rows, and the next suffix. */
+    /** The position: the number of visited rows, and the suffixes that are left. {@code to} is exclusive. */
     private long taken;
 
     private byte[] from;
+    private byte[] to;
 
     /** The length of the next row; -1 if it is not known. */
     private int nextLength = -1;
@@ -44,35 +50,62 @@ public final class ItemReader {
 
     /** Reads all items, from which an equal collection can be built. */
     public ItemReader(byte[] key, Rows rows) {
-        this(key, rows, false, Integer.MAX_VALUE);
+        this(key, rows, Items.of(rows.type())::item, true, false, Integer.MAX_VALUE);
     }
 
-    private ItemReader(byte[] key, Rows rows, boolean membersOnly, long limit) {
+    private ItemReader(
+            byte[] key,
+            Rows rows,
+            Function<Rows.Row, List<byte[]>> itemOf,
+            boolean whole,
+            boolean descending,
+            long limit) {
         this.rows = rows;
-        this.items = Items.of(rows.type());
-        this.membersOnly = membersOnly;
+        this.itemOf = itemOf;
+        this.whole = whole;
+        this.descending = descending;
         this.itemsMax = Math.clamp(limit, 1, Math.max(1, ROWS_BYTES_MAX / (2 * (key.length + ROW_BYTES))));
-        this.asInserted = !membersOnly && rows.isSmall() && (rows.type() == KeyType.HASH || rows.type() == KeyType.SET);
+        this.asInserted = whole && rows.isSmall() && (rows.type() == KeyType.HASH || rows.type() == KeyType.SET);
+        Items items = Items.of(rows.type());
         this.from = items.from(rows);
+        this.to = whole ? items.to(rows) : items.membersTo(rows);
     }
 
     /**
      * Reads only the members, or a stream's entries.
      *
-     * @param position any bytes, usually the {@link #position} of an earlier reader; empty for the first member
      * @param limit the most items of a part
      */
-    public static ItemReader members(byte[] key, Rows rows, byte[] position, long limit) {
-        ItemReader reader = new ItemReader(key, rows, true, limit);
-        if (Arrays.compareUnsigned(position, reader.from) > 0) {
-            reader.from = position;
-        }
+    public static ItemReader members(byte[] key, Rows rows, boolean descending, long limit) {
+        return new ItemReader(key, rows, Items.of(rows.type())::item, false, descending, limit);
+    }
+
+    /** Reads the consumer groups of a stream, as {@link StreamItems#progress} describes them. */
+    public static ItemReader groups(byte[] key, Rows rows, boolean descending, long limit) {
+        Stream stream = new Stream(rows);
+        ItemReader reader =
+                new ItemReader(key, rows, row -> StreamItems.progress(Group.of(stream, row)), false, descending, limit);
+        reader.from = new byte[] {Layout.GROUP};
+        reader.to = new byte[] {Layout.GROUP + 1};
         return reader;
+    }
+
+    /**
+     * Skips the items before a position. Called before the first part is read.
+     *
+     * @param position any bytes, usually the {@link #position} of an earlier reader; empty skips nothing
+     */
+    public void seek(byte[] position) {
+        if (!descending && Arrays.compareUnsigned(position, from) > 0) {
+            from = position;
+        } else if (descending && position.length > 0 && Arrays.compareUnsigned(position, to) < 0) {
+            to = position;
+        }
     }
 
     /** Returns where the next part begins. It stays valid if the collection changes. */
     public byte[] position() {
-        return from;
+        return descending ? to : from;
     }
 
     /** Returns whether a part follows. Every collection has at least one. */
@@ -100,30 +133,35 @@ public final class ItemReader {
         visit(row -> {
             if (!part.isEmpty() && (part.size() == itemsMax || bytes[0] + row.length() > PART_BYTES)) {
                 hasNext = true;
-                from = row.suffix();
+                continueAt(row.suffix());
                 nextLength = row.length();
                 return false;
             }
-            part.add(items.item(row));
+            part.add(itemOf.apply(row));
             part.getLast().forEach(string -> bytes[0] += STRING_BYTES + string.length);
             return true;
         });
         taken += part.size();
-        if (!hasNext && !membersOnly) {
-            part.addAll(items.lastItems(rows));
+        if (!hasNext && whole) {
+            part.addAll(Items.of(rows.type()).lastItems(rows));
         }
         return part;
+    }
+
+    private void continueAt(byte[] suffix) {
+        if (descending) {
+            to = Arrays.copyOf(suffix, suffix.length + 1);
+        } else {
+            from = suffix;
+        }
     }
 
     private void visit(Rows.Visitor visitor) {
         if (asInserted) {
             long[] index = {0};
             rows.forEach(row -> index[0]++ < taken || visitor.visit(row));
-        } else {
-            byte[] to = membersOnly ? items.membersTo(rows) : items.to(rows);
-            if (Arrays.compareUnsigned(from, to) < 0) {
-                rows.scan(from, to, false, visitor);
-            }
+        } else if (Arrays.compareUnsigned(from, to) < 0) {
+            rows.scan(from, to, descending, visitor);
         }
     }
 }

@@ -13,6 +13,7 @@ import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
 /** Exports and imports a stream: its entries, groups, consumers, pending entries and ids, in this order. */
 public final class StreamItems implements Items {
@@ -87,6 +88,16 @@ public final class StreamItems implements Items {
                 stream.lastId().text(),
                 stream.maxDeletedId().text(),
                 Numbers.text(stream.entriesAdded())));
+    }
+
+    /** Describes a group: name, consumers, pending entries, last delivered id, and lag, which is -1 if unknown. */
+    static List<byte[]> progress(Group group) {
+        return List.of(
+                group.name(),
+                Numbers.text(group.consumerCount()),
+                Numbers.text(group.pendingCount()),
+                group.lastDelivered().text(),
+                Numbers.text(Objects.requireNonNullElse(group.lag(), Stream.UNKNOWN)));
     }
 
     private static byte[] word(String text) {

@@ -116,7 +116,24 @@ class CollectionRoutesTest extends SharedServer {
                     .as("in order")
                     .isTrue();
             assertThat(itemPages("key=c")).hasSize(Math.ceilDiv(size, 100));
+            assertThat(itemPages("key=c&limit=1&reverse=true")).isEqualTo(pages.reversed());
         }
+    }
+
+    @Test
+    void theGroupsOfAStreamHaveTheirPendingEntriesAndTheirLag() throws IOException {
+        put("{'key':'s','type':'stream','items':[['entry','1-0','f','v'],['entry','2-0','f','v'],"
+                + "['entry','3-0','f','v'],['group','a','1-0','1'],['group','b','2-0','-1'],"
+                + "['pending','a','1-0','ann','5','1']]}");
+        List<String> groups = List.of("['a','1','1','1-0','2']", "['b','0','0','2-0','-1']");
+
+        assertThat(itemPages("key=s&groups=true&limit=1")).isEqualTo(groups);
+        assertThat(itemPages("key=s&groups=true&limit=1&reverse=true")).isEqualTo(groups.reversed());
+        // A position outside the groups shows no other rows.
+        assertThat(itemPages("key=s&groups=true&after=AQ")).containsExactly(String.join(",", groups));
+        assertThat(itemPages("key=s&groups=true&after=____&reverse=true"))
+                .containsExactly(String.join(",", groups.reversed()));
+        assertProblem(send("GET /v1/items?key=jobs&groups=true", ""), 409, "wrong-type");
     }
 
     @Test

@@ -165,6 +165,15 @@ class FolderRoutesTest {
     }
 
     @Test
+    void foldersEndAtASlashOrAColonUnlessADelimiterIsGiven() throws IOException {
+        put("a/b:1", "a/c", "b:1/2", "b:2", "c");
+
+        assertThat(pages("folders=true", 1)).containsExactly("prefix a/", "prefix b:", "key c");
+        assertThat(pages("folders=true&prefix=a/&reverse=true", 1)).containsExactly("key a/c", "prefix a/b:");
+        assertThat(pages("folders=true&prefix=b&delimiter=/", 1)).containsExactly("prefix b:1/", "key b:2");
+    }
+
+    @Test
     void longValuesStandBesideFolders() throws IOException {
         String value = "v".repeat(300_000);
         for (String key : List.of("a/1", "b", "c/1")) {

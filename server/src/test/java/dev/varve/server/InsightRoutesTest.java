@@ -92,7 +92,11 @@ class InsightRoutesTest {
         History history = answer.own();
         assertThat(history.series()).hasSameSizeAs(HistorySeries.values());
         for (HistorySeries series : List.of(
-                HistorySeries.FILE_BYTES, HistorySeries.FREE_BYTES, HistorySeries.HEAP_BYTES, HistorySeries.LEADER)) {
+                HistorySeries.FILE_BYTES,
+                HistorySeries.KEPT_LOG_BYTES,
+                HistorySeries.FREE_BYTES,
+                HistorySeries.HEAP_BYTES,
+                HistorySeries.LEADER)) {
             assertThat(history.of(series).last()).as("%s", series).isPositive();
         }
         assertThat(history.of(HistorySeries.RESIDENT_BYTES).last() > 0)

@@ -2,6 +2,8 @@ package dev.varve.service;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows;
 import dev.varve.redis.ItemReader;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
@@ -16,15 +18,13 @@ final class ItemsRead {
 
     private final Reading reading;
     private final byte[] key;
-    private final byte[] position;
-    private final long limit;
+    private final ItemsQuery query;
     private final ItemsReader reader;
 
-    ItemsRead(Reading reading, byte[] key, byte[] position, long limit, ItemsReader reader) {
+    ItemsRead(Reading reading, ItemsQuery query, ItemsReader reader) {
         this.reading = reading;
-        this.key = key;
-        this.position = position;
-        this.limit = limit;
+        this.key = query.key();
+        this.query = query;
         this.reader = reader;
     }
 
@@ -51,7 +51,16 @@ final class ItemsRead {
                 throw new ServiceException(
                         ServiceException.Kind.WRONG_TYPE, "the key holds a string, not a collection");
             }
-            ItemReader members = ItemReader.members(key, KeyRows.reading(keys, key, head), position, limit);
+            if (query.groups() && head.type() != KeyType.STREAM) {
+                throw new ServiceException(
+                        ServiceException.Kind.WRONG_TYPE,
+                        "the key holds a " + head.type().text() + ", but only a stream has groups");
+            }
+            Rows rows = KeyRows.reading(keys, key, head);
+            ItemReader members = query.groups()
+                    ? ItemReader.groups(key, rows, query.descending(), query.limit())
+                    : ItemReader.members(key, rows, query.descending(), query.limit());
+            members.seek(query.position());
             long needed = PAGE_BYTES + 2L * members.longItemAhead(); // The row, and the strings that are cut from it.
             if (needed > memoryBytes) {
                 return () -> readWith(needed);

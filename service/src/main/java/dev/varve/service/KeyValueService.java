@@ -160,13 +160,9 @@ public final class KeyValueService {
                 }));
     }
 
-    /**
-     * Reads one page of the members of a collection. The caller needs the right to read the key.
-     *
-     * @param position the {@link ItemsReader.Page#next} of the page before; empty for the first page
-     */
-    public void items(Caller caller, byte[] key, byte[] position, long limit, ReadTerms terms, ItemsReader reader) {
-        read(caller, terms, reader, reading -> new ItemsRead(reading, key, position, limit, reader).begin());
+    /** Reads one page of the members of a collection. The caller needs the right to read the key. */
+    public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
+        read(caller, terms, reader, reading -> new ItemsRead(reading, query, reader).begin());
     }
 
     /**

@@ -85,6 +85,11 @@ public final class Group {
         stream.countGroups(1);
     }
 
+    /** Returns the group for which a row stands. */
+    public static Group of(Stream stream, Rows.Row row) {
+        return decode(stream, row.suffix(), row.value());
+    }
+
     private static Group decode(Stream stream, byte[] suffix, byte[] bytes) {
         ByteBuffer value = ByteBuffer.wrap(bytes);
         Position position = Position.read(suffix, value);

@@ -4,9 +4,11 @@ import static dev.varve.protocol.QueryParameters.AFTER;
 import static dev.varve.protocol.QueryParameters.BY;
 import static dev.varve.protocol.QueryParameters.CONSISTENCY;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
+import static dev.varve.protocol.QueryParameters.GROUPS;
 import static dev.varve.protocol.QueryParameters.KEY;
 import static dev.varve.protocol.QueryParameters.KEY64;
 import static dev.varve.protocol.QueryParameters.LIMIT;
+import static dev.varve.protocol.QueryParameters.REVERSE;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TTL;
 
@@ -16,6 +18,7 @@ import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.service.ItemsQuery;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.WriteTerms;
@@ -39,7 +42,7 @@ final class KeyEndpoints {
             Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.NONE, KeyEndpoints::increment)
                     .only(KEY, KEY64, BY, DURABILITY, TIMEOUT),
             Endpoint.read(Routes.ITEMS, Permission.READ, OperationKind.RANGE, KeyEndpoints::items)
-                    .only(KEY, KEY64, AFTER, LIMIT, CONSISTENCY, TIMEOUT)
+                    .only(KEY, KEY64, AFTER, LIMIT, REVERSE, GROUPS, CONSISTENCY, TIMEOUT)
                     .conditional());
 
     private static final int ITEMS_DEFAULT = 100;
@@ -68,8 +71,9 @@ final class KeyEndpoints {
         byte[] key = parameters.keyOrKey64();
         byte[] position = ItemsSource.position(parameters.query().optionalText(AFTER));
         long limit = parameters.query().optional(LIMIT) == null ? ITEMS_DEFAULT : parameters.count(LIMIT);
+        ItemsQuery query = new ItemsQuery(key, position, limit, parameters.flag(REVERSE), parameters.flag(GROUPS));
         ReadTerms terms = parameters.reads();
-        return (connection, request, body) -> connection.keys().items(request, key, position, limit, terms);
+        return (connection, request, body) -> connection.keys().items(request, query, terms);
     }
 
     private static Endpoint.Handler put(Parameters parameters) {

@@ -4,6 +4,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
+import dev.varve.service.ItemsQuery;
 import dev.varve.service.ItemsReader;
 import dev.varve.service.RangeEntries;
 import dev.varve.service.RangeQuery;
@@ -99,10 +100,10 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     }
 
     /** Answers with a page of the members of a collection. */
-    void items(Request next, byte[] key, byte[] position, long limit, ReadTerms terms) {
+    void items(Request next, ItemsQuery query, ReadTerms terms) {
         request = next;
         form = ReadAnswer.TAGGED;
-        connection.server().keys().items(next.caller(), key, position, limit, terms, this);
+        connection.server().keys().items(next.caller(), query, terms, this);
     }
 
     // ---- Called by the service ----

@@ -10,6 +10,7 @@ import static dev.varve.protocol.QueryParameters.DELIMITER64;
 import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.END;
 import static dev.varve.protocol.QueryParameters.END64;
+import static dev.varve.protocol.QueryParameters.FOLDERS;
 import static dev.varve.protocol.QueryParameters.ITEMS;
 import static dev.varve.protocol.QueryParameters.KEYS_ONLY;
 import static dev.varve.protocol.QueryParameters.LIMIT;
@@ -60,6 +61,7 @@ final class KeysEndpoints {
                             TYPES,
                             ITEMS,
                             SIZES,
+                            FOLDERS,
                             DELIMITER,
                             DELIMITER64,
                             READABLE_ONLY,
@@ -70,6 +72,8 @@ final class KeysEndpoints {
 
     private static final KeyHandler.RangeAnswer COUNT = new KeyHandler.RangeAnswer(AnswerWriter.JSON, CountSource::new);
     private static final WriteAnswer DELETED = new WriteAnswer(AnswerWriter::deleted, null, false);
+
+    private static final byte[] NOTHING = {};
 
     private KeysEndpoints() {}
 
@@ -101,9 +105,10 @@ final class KeysEndpoints {
     private static RangeQuery selection(Parameters parameters) {
         RangeQuery range = parameters.rangeToList();
         byte[] delimiter = parameters.query().optional(DELIMITER, DELIMITER64);
-        if (delimiter != null) {
+        if (delimiter != null || parameters.flag(FOLDERS)) {
             byte[] prefix = parameters.query().unlessEmpty(PREFIX, PREFIX64);
-            range = range.inFolders(new Folders(prefix == null ? new byte[0] : prefix, delimiter));
+            range = range.inFolders(
+                    new Folders(prefix == null ? NOTHING : prefix, delimiter == null ? NOTHING : delimiter));
         }
         RangeQuery directed = parameters.flag(REVERSE) ? range.descending() : range;
         return directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));

@@ -65,13 +65,13 @@ public final class HistoryRecorder {
     void record(long time, Vitals now) {
         long nowMinute = Math.floorDiv(time, MINUTE_SECONDS);
         if (stepBegin != null) {
-            tenMinutes.add(time, now.since(stepBegin));
+            tenMinutes.add(time, now.since(stepBegin), now.silentLags());
         }
         stepBegin = now;
         lastTime = time;
         if (minuteBegin == null || nowMinute != minute) {
             if (minuteBegin != null) {
-                day.add(nowMinute * MINUTE_SECONDS, now.since(minuteBegin));
+                day.add(nowMinute * MINUTE_SECONDS, now.since(minuteBegin), now.silentLags());
             }
             minuteBegin = now;
             minute = nowMinute;

@@ -4,9 +4,11 @@ import dev.varve.protocol.History;
 import dev.varve.protocol.HistorySeries;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.function.IntUnaryOperator;
 import java.util.function.ToDoubleFunction;
 
-/** The values of all series for the last intervals of one length. Its size is fixed. Thread-safe. */
+/** The values of all series for the last intervals of one length. Its size is bounded. Thread-safe. */
 final class HistoryRing {
 
     private static final HistorySeries[] SERIES = HistorySeries.values();
@@ -19,6 +21,8 @@ final class HistoryRing {
     /** By series, and then by slot. */
     private final float[][] values;
 
+    private final SilentLags silentLags;
+
     private long first = Long.MAX_VALUE;
     private long newest;
 
@@ -26,6 +30,7 @@ final class HistoryRing {
         this.stepSeconds = stepSeconds;
         this.times = new long[intervals];
         this.values = new float[SERIES.length][intervals];
+        this.silentLags = new SilentLags(intervals);
     }
 
     /**
@@ -33,12 +38,13 @@ final class HistoryRing {
      *
      * @param time its end in seconds since 1970, a multiple of the step
      */
-    synchronized void add(long time, ToDoubleFunction<HistorySeries> value) {
+    synchronized void add(long time, ToDoubleFunction<HistorySeries> value, Map<String, Long> lags) {
         int slot = slot(time);
         times[slot] = time;
         for (int i = 0; i < SERIES.length; i++) {
             values[i][slot] = (float) value.applyAsDouble(SERIES[i]);
         }
+        silentLags.set(slot, lags);
         first = Math.min(first, time);
         newest = time;
     }
@@ -52,16 +58,23 @@ final class HistoryRing {
                 wanted.add(time);
             }
         }
+        IntUnaryOperator slotOf = at -> times[slot(wanted.get(at))] == wanted.get(at) ? slot(wanted.get(at)) : -1;
         List<History.Series> series = new ArrayList<>();
         for (int i = 0; i < SERIES.length; i++) {
-            double[] column = new double[wanted.size()];
-            for (int at = 0; at < column.length; at++) {
-                long time = wanted.get(at);
-                column[at] = times[slot(time)] == time ? values[i][slot(time)] : Double.NaN;
-            }
-            series.add(new History.Series(SERIES[i].label(), SERIES[i].unit(), column));
+            series.add(new History.Series(SERIES[i].label(), SERIES[i].unit(), pick(values[i], wanted.size(), slotOf)));
         }
+        series.addAll(silentLags.series(wanted.size(), slotOf));
         return new History(stepSeconds, wanted, series);
+    }
+
+    /** Returns values of a column. {@code slotOf} gives the slot of each value, or -1 if it has none. */
+    static double[] pick(float[] column, int length, IntUnaryOperator slotOf) {
+        double[] picked = new double[length];
+        for (int at = 0; at < length; at++) {
+            int slot = slotOf.applyAsInt(at);
+            picked[at] = slot < 0 ? Double.NaN : column[slot];
+        }
+        return picked;
     }
 
     private int slot(long time) {

@@ -13,8 +13,14 @@ import java.util.function.ToDoubleFunction;
  * @param nanos the moment, from an arbitrary origin
  * @param counters the sums since the start, for series that are rates; missing if unknown
  * @param gauges the values of the series that are sizes or counts; missing if unknown
+ * @param silentLags see {@link SilentLags#of}
  */
-record Vitals(long nanos, Totals totals, Map<HistorySeries, Double> counters, Map<HistorySeries, Double> gauges) {
+record Vitals(
+        long nanos,
+        Totals totals,
+        Map<HistorySeries, Double> counters,
+        Map<HistorySeries, Double> gauges,
+        Map<String, Long> silentLags) {
 
     /** Returns the value of each series for the interval since an earlier moment; NaN if it is unknown. */
     ToDoubleFunction<HistorySeries> since(Vitals earlier) {
@@ -44,6 +50,7 @@ record Vitals(long nanos, Totals totals, Map<HistorySeries, Double> counters, Ma
             case CONNECTIONS,
                     FILE_BYTES,
                     LIVE_BYTES,
+                    KEPT_LOG_BYTES,
                     FREE_BYTES,
                     HEAP_BYTES,
                     RESIDENT_BYTES,

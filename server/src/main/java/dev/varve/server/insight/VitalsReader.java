@@ -12,6 +12,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreStats;
 import java.lang.management.ManagementFactory;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -34,6 +35,7 @@ public final class VitalsReader {
     private final Map<HistorySeries, LongSupplier> more;
 
     private @Nullable StoreStats stats;
+    private long keptLogBytes;
     private long statsNanos;
 
     /** Loaded by the first reading, so that it does not delay the start of the server. */
@@ -55,7 +57,8 @@ public final class VitalsReader {
                 ticker.getAsLong(),
                 totals.get(),
                 new EnumMap<>(HistorySeries.class),
-                new EnumMap<>(HistorySeries.class));
+                new EnumMap<>(HistorySeries.class),
+                new HashMap<>());
         more.forEach((series, gauge) -> vitals.gauges().put(series, (double) gauge.getAsLong()));
         readProcess(vitals);
         try {
@@ -71,11 +74,13 @@ public final class VitalsReader {
         boolean leads = view.cluster() == null || view.node().equals(view.leader());
         vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
         vitals.gauges().put(HistorySeries.LAG, (double) Math.max(0, served.lag()));
+        vitals.silentLags().putAll(SilentLags.of(view));
         Store store = served.store();
         StoreStats known = stats;
         if (known == null || known.revision() != store.revision() || vitals.nanos() - statsNanos >= IDLE_STATS_NANOS) {
             known = store.stats();
             stats = known;
+            keptLogBytes = store.state().keptLogBytes();
             statsNanos = vitals.nanos();
         }
         long delayNanos = known.flushDelayNanos() + known.mergeDelayNanos() + known.spaceDelayNanos();
@@ -83,6 +88,7 @@ public final class VitalsReader {
         vitals.counters().put(HistorySeries.WRITE_DELAY, delayNanos / 1e9);
         vitals.gauges().put(HistorySeries.FILE_BYTES, (double) known.fileBytes());
         vitals.gauges().put(HistorySeries.LIVE_BYTES, (double) known.liveBytes());
+        vitals.gauges().put(HistorySeries.KEPT_LOG_BYTES, (double) keptLogBytes);
     }
 
     private void readProcess(Vitals vitals) {

@@ -16,6 +16,8 @@ import dev.varve.server.metrics.Totals;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -28,6 +30,7 @@ class HistoryRecorderTest {
     private final HistoryRecorder recorder = new HistoryRecorder();
     private final List<LoopMetrics> loops = List.of(new LoopMetrics(), new LoopMetrics());
     private final LogSyncMetrics syncs = new LogSyncMetrics();
+    private Map<String, Long> silentLags = Map.of();
     private long nanos;
     private double writtenBytes;
 
@@ -46,7 +49,8 @@ class HistoryRecorderTest {
                         nanos,
                         Totals.of(loops, syncs),
                         Map.of(HistorySeries.WRITTEN_BYTES, writtenBytes),
-                        Map.of(HistorySeries.CONNECTIONS, (double) time)));
+                        Map.of(HistorySeries.CONNECTIONS, (double) time),
+                        silentLags));
     }
 
     private double[] recent(HistorySeries series) {
@@ -153,6 +157,23 @@ class HistoryRecorderTest {
     }
 
     @Test
+    void aSilentMemberHasASeriesOfItsLagUntilItsLastValueIsTooOld() {
+        record(0, 0);
+        record(2, 2);
+        silentLags = Map.of("n3", 70L);
+        record(2, 4);
+        silentLags = Map.of();
+        record(2, 6);
+        assertThat(recorder.report(false, 0).series())
+                .contains(new History.Series("lag:n3", "count", new double[] {NaN, 70, NaN}));
+
+        for (int time = 8; time <= 604; time += 2) {
+            record(2, time);
+        }
+        assertThat(recorder.report(false, 0).series()).hasSameSizeAs(HistorySeries.values());
+    }
+
+    @Test
     void aDayHasAValueForEachMinuteAndFitsIntoAReport() {
         for (int time = 0; time <= 25 * 3600; time += 30) {
             answer(time % 60 == 0 ? 6 : 0, OperationKind.PUT, null, 1);
@@ -165,7 +186,8 @@ class HistoryRecorderTest {
         assertThat(day.times()).hasSize(1440).startsWith(START + 3660).endsWith(START + 25 * 3600);
         assertThat(day.of(HistorySeries.PUTS).values()).containsOnly(0.1f);
         HistoryRing longest = new HistoryRing(60, 1440);
-        day.times().forEach(time -> longest.add(time, series -> 1e12));
+        Map<String, Long> many = IntStream.range(0, 100).boxed().collect(Collectors.toMap(n -> "n" + n, _ -> 1L << 40));
+        day.times().forEach(time -> longest.add(time, series -> 1e12, many));
         assertThat(History.FORM.toJson(NodeReports.of("n", longest.after(0))))
                 .hasSizeLessThan(NodeSurvey.REPORT_BYTES_MAX);
     }

@@ -560,6 +560,11 @@ public final class StateMachine implements Closeable {
         return StateSizes.of(versions.current(), upkeep.background(), pacer, visible.snapshots());
     }
 
+    /** The size of the log that is kept for recovery and for its readers. */
+    public long keptLogBytes() {
+        return StateSizes.keptLogBytes(upkeep.background());
+    }
+
     /** Figures about the block cache. */
     public BlockCache.Figures cache() {
         return keys.blocks().figures();

@@ -292,6 +292,16 @@ final class Collector {
         return table.oldPerMille() > 0 && regarded(table) <= readers.oldest() ? table.oldPerMille() / 1000.0 : 0;
     }
 
+    /** The size of the log's segments that cannot be collected yet. */
+    long keptLogBytes() {
+        Set<Long> collectable = new HashSet<>();
+        editor.collectable().forEach(segment -> collectable.add(segment.id()));
+        return log.segments().ofLog().stream()
+                .filter(segment -> !collectable.contains(segment.id()))
+                .mapToLong(Segment::end)
+                .sum();
+    }
+
     private List<Collectable> collectable() {
         Map<Long, ValueSegmentInfo> values = new HashMap<>();
         manifest.get().values().forEach(info -> values.put(info.id(), info));

@@ -78,6 +78,11 @@ public record StateSizes(
                 space(version.tables(), background));
     }
 
+    /** The size of the log that is kept for recovery and for its readers. */
+    public static long keptLogBytes(Background background) {
+        return background.collector().keptLogBytes();
+    }
+
     private static Space space(Levels tables, Background background) {
         Collector collector = background.collector();
         List<ValueSegmentInfo> values = background.valueSegments();

@@ -188,9 +188,11 @@ final class Requests {
             READ GET /v1/keys?prefix=$prefix&types=true
             READ GET /v1/keys?prefix=$prefix&items=true
             READ GET /v1/keys?prefix=$prefix&delimiter=/&sizes=true
+            READ GET /v1/keys?prefix=$prefix&folders=true
             SOME_KEYS GET /v1/keys?readable_only=true&delimiter=/&sizes=true
             SOME_KEYS GET /v1/keys?readable_only=true&keys_only=true&limit=1000
             READ GET /v1/items?key=$key
+            READ GET /v1/items?key=$key&reverse=true
             READ GET /v1/watch?prefix=$prefix
             READ GET /v1/watch?prefix=$prefix&types=true
             ALL_KEYS GET /v1/keys?keys_only=true&limit=1000
