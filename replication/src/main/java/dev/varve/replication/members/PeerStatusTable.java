@@ -440,6 +440,16 @@ public final class PeerStatusTable {
         return Math.max(0, committed() - appliedIndex);
     }
 
+    /** Returns the last entry of the leader's log; empty unless that node has recently reported that it leads. */
+    public OptionalLong leaderIndex(String leader) {
+        Heard last = heard.get(leader);
+        if (last == null || !isRecent(last) || last.status().role() != MemberStatus.Role.LEADER) {
+            return OptionalLong.empty();
+        }
+        // A new leader does not know yet what is committed. Older versions report only the commit index.
+        return OptionalLong.of(Math.max(last.status().lastIndex(), last.status().commitIndex()));
+    }
+
     private long committed() {
         long committed = 0;
         for (Heard each : heard.values()) {

@@ -7,6 +7,7 @@ import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ExpiryLevel;
+import dev.varve.replication.members.InitialCatchUp;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
@@ -37,6 +38,7 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -56,6 +58,8 @@ final class ClusterMembers {
 
     /** Raft itself gives up each attempt after an election timeout. */
     private static final int STEP_ASIDE_ATTEMPTS = 4;
+
+    private static final long CATCH_UP_CHECK_MILLIS = 500;
 
     private final ClusterOptions options;
     private final Store store;
@@ -79,6 +83,7 @@ final class ClusterMembers {
     private final ExpiryLevel expiryLevel;
     private final ScanCursors cursors;
     private final ClientQuestions clients;
+    private final InitialCatchUp initialCatchUp;
 
     /** The address of this node's HTTP port; empty until it is known. */
     private volatile String http = "";
@@ -108,6 +113,7 @@ final class ClusterMembers {
         this.environment = environment;
         this.replica = replica;
         this.fetcher = fetcher;
+        this.initialCatchUp = new InitialCatchUp(ticker);
         this.syncs = new SyncLatency(ticker);
         store.addListener(syncs);
         this.register = new MemberRegister(replica, blocking);
@@ -153,6 +159,11 @@ final class ClusterMembers {
         statuses.start();
         time.start();
         leaderTransfer.start();
+        // Also without a probe, so that the first probe does not take a later lag for that of the start.
+        transport.repeat(
+                initialCatchUp::isComplete,
+                CATCH_UP_CHECK_MILLIS,
+                () -> transport.scheduleOnWorker(this::checkCatchUp, 0));
     }
 
     /** Called when the members have changed. */
@@ -267,6 +278,7 @@ final class ClusterMembers {
      * @param then run when it may accept writes; not run if the term ends before
      */
     void leading(long term, Runnable then) {
+        initialCatchUp.leading();
         if (store.state().log().lastIndex() == 1) { // The entry that names the founder.
             levels.require(options.profile().maxLevel(), FOUNDING_MILLIS, failure -> time.begin(term, then));
         } else {
@@ -334,9 +346,31 @@ final class ClusterMembers {
         }
         List<String> full = space.full(replica.leadingTerm() != 0);
         return full.isEmpty()
-                ? null
+                ? checkCatchUp()
                 : "puts are refused, because the disks of too many nodes are full: " + String.join(", ", full)
                         + ". Deletes go on; free some space there";
+    }
+
+    /** Compares this node with the leader. Returns what it still lacks after its start; null once it has caught up. */
+    private @Nullable String checkCatchUp() {
+        if (initialCatchUp.isComplete()) {
+            return null;
+        }
+        String leader = replica.leader();
+        OptionalLong leaderIndex = leader == null ? OptionalLong.empty() : statuses.leaderIndex(leader);
+        if (leaderIndex.isEmpty()) {
+            String trouble = leader == null ? "" : transport.trouble(leader);
+            return "the node waits for the leader to report the end of its log"
+                    + (trouble.isEmpty() ? "" : ": " + trouble);
+        }
+        // Unlike the store's index, that of Raft includes the entries without writes.
+        long applied = replica.status().appliedIndex();
+        initialCatchUp.compare(applied, leaderIndex.getAsLong());
+        return initialCatchUp.isComplete()
+                ? null
+                : "the node is catching up after its start, and has applied " + applied + " of "
+                        + leaderIndex.getAsLong() + " log entries"
+                        + (replica.waitsForSpace() ? ". Its disk is full; free some space there" : "");
     }
 
     /** Returns the members and their status. */
