@@ -73,6 +73,8 @@ services:
     environment: {VARVE_URL: "http://a:8080,http://b:8080,http://c:8080"}
     depends_on: [a, b, c]
     restart: unless-stopped
+    # After SIGTERM, the command archives the last writes. Compose stops it before the nodes.
+    stop_grace_period: 90s
     volumes: ["backup:/data"]
 
   # Runs only on request, and only into an empty volume: docker compose run --rm restore [--to MOMENT]

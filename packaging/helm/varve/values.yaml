@@ -47,10 +47,21 @@ service:
 # localhost and the names of the services and pods are allowed as well.
 allowedHosts: []
 
+# How long a pod keeps serving before it gets SIGTERM, so that services and load balancers can drop it first. The node
+# then has 60 s to stop. 0 means no pause.
+preStopSeconds: 10
+
 # Further options of `varve server`, such as --compression=zstd.
 extraArgs: []
 # Further environment variables of the nodes, in the form of a container's `env`.
 env: []
+
+# The user and groups of all pods. fsGroup gives them access to volumes and Secrets. "" leaves a field out: do that with
+# all three on OpenShift, which assigns its own. Keep them once the volumes have data.
+podSecurityContext:
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
 
 podAnnotations: {}
 # Also for the backup pod.

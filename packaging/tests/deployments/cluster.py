@@ -42,6 +42,10 @@ class Cluster(abc.ABC):
     def is_ready(self, node: str) -> bool:
         pass
 
+    def stop(self, name: str) -> None:
+        """Stops a node or the backup cleanly."""
+        self.running.pop(name).stop()
+
     def host(self, node: str) -> str:
         return node
 
@@ -49,10 +53,13 @@ class Cluster(abc.ABC):
         connection = socket.create_connection((self.addresses[node], port), timeout=30)
         return self.tls.wrap_socket(connection, server_hostname=name) if self.tls else connection
 
-    def request(self, node: str, method: str, path: str, secret: str | None = None) -> tuple[int, str]:
-        """Returns the status and the body of the answer, or 0 if there is none. The default secret is `self.secret`."""
+    def request(self, node: str, method: str, path: str, secret: str | None = None, host: str = "") -> tuple[int, str]:
+        """Returns the status and the body of the answer, or 0 if there is none.
+
+        The default secret is `self.secret`. `host` replaces the node's name in the Host header.
+        """
         secret = self.secret if secret is None else secret
-        with contextlib.closing(HTTPConnection(self.host(node), 8080)) as connection:
+        with contextlib.closing(HTTPConnection(host or self.host(node), 8080)) as connection:
             try:
                 connection.sock = self.connect(node, 8080, self.host(node))
                 connection.request(method, path, "value" if method == "PUT" else None,
@@ -146,9 +153,9 @@ class Cluster(abc.ABC):
                          and self.metric("varve_backup_timestamp_seconds") > 0)
 
     def lose_all_volumes(self) -> None:
-        """Kills the nodes. Stops the backup cleanly, because a lock that it left would be valid for ten minutes."""
+        """Stops the backup cleanly, because a lock that it left would be valid for ten minutes. Kills the nodes."""
+        for name in self.running.keys() - self.nodes:
+            self.stop(name)
         for node in self.nodes:
             self.running.pop(node).kill()
             self.empty(node)
-        while self.running:
-            self.running.popitem()[1].stop()

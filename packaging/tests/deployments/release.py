@@ -72,6 +72,13 @@ class Release(Cluster):
         (container,) = self.spec(pod)["containers"]
         self.running[pod] = self.container(pod, container)
 
+    def stop(self, name: str) -> None:
+        """Runs the preStop hook to its end, and only then sends SIGTERM."""
+        if lifecycle := self.spec(name)["containers"][0].get("lifecycle"):
+            self.execute(name, *lifecycle["preStop"]["exec"]["command"])
+            assert self.request(name, "GET", "/v1/cluster")[0] == 200, f"{name} must serve until SIGTERM"
+        super().stop(name)
+
     def execute(self, pod: str, *command: str) -> str:
         """Like kubectl exec."""
         container = self.spec(pod)["containers"][0] | {"name": "exec", "command": list(command), "args": []}
@@ -114,7 +121,8 @@ class Release(Cluster):
         get = container[kind]["httpGet"]
         assert {"name": get["port"], "containerPort": 8080} in container["ports"]
         assert get["scheme"] == ("HTTPS" if self.tls else "HTTP")
-        return self.request(node, "GET", get["path"], secret="")[0] == 200
+        # The kubelet names the pod by its address.
+        return self.request(node, "GET", get["path"], secret="", host=self.addresses[node])[0] == 200
 
     def is_ready(self, node: str) -> bool:
         return self.probe(node, "readinessProbe")

@@ -1,6 +1,7 @@
 """Renders the chart and the Compose file, and checks what running their commands cannot show."""
 
 import re
+import shutil
 
 from .tools import CHART, ROOT, Bench, Json, merged
 
@@ -9,12 +10,15 @@ REDIS = {"resp": {"enabled": True}}
 VOLUME = {"backup": {"repository": "/backup/varve"}}
 BUCKET = {"backup": {"repository": "s3://bucket/varve", "encryptionSecretName": "varve-encryption", "accept": "1" * 16,
                      "s3": {"endpoint": "https://s3.example", "secretName": "varve-s3"}}}
+IDS = ("runAsUser", "runAsGroup", "fsGroup")
+OPENSHIFT = {"podSecurityContext": dict.fromkeys(IDS, "")}
 OTHERS = {
     "image": {"pullSecrets": ["registry"]}, "replicas": 5, "bootstrap": False, "secretName": "other", "cpu": 2,
     "memory": "768MiB", "service": {"type": "LoadBalancer", "annotations": {"a": "b"}}, "podAnnotations": {"c": "d"},
     "extraArgs": ["--compression=zstd"], "env": [{"name": "VARVE_LOG_LEVEL", "value": "debug"}],
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}], "serviceAccountName": "nodes",
-    "affinity": {"podAntiAffinity": {}}, "allowedHosts": ["kv.example"],
+    "affinity": {"podAntiAffinity": {}}, "allowedHosts": ["kv.example"], "preStopSeconds": 120,
+    "podSecurityContext": {"runAsUser": 1000620000, "runAsGroup": 0, "fsGroup": 1000620001},
     "backup": {"repository": "/backup/varve", "claimName": "own", "keep": "", "serviceAccountName": "backup",
                "extraArgs": ["--interval=1s"]},
 }
@@ -27,12 +31,17 @@ VARIANTS: dict[str, Json] = {
     "restore from a volume": {"restore": {"from": "/backup/old", "claimName": "old", "dropUsers": True}},
     "restore from a bucket": merged(TLS, REDIS, BUCKET, {"restore": {"from": "s3://bucket/varve"}}),
     "other values": OTHERS,
+    "OpenShift": merged(OPENSHIFT, VOLUME, {"restore": {"from": "/backup/varve"}}),
+    "no pause": {"preStopSeconds": 0},
 }
 REFUSED: dict[str, Json] = {
     "replica": {"replica": 3},
     "memory": {"memory": "1G"},
     "repository": {"backup": {"repository": "/mnt/backup"}},
     "keep": {"backup": {"keep": "30"}},
+    "preStopSeconds": {"preStopSeconds": -1},
+    "runAsUser": {"podSecurityContext": {"runAsUser": 0}},
+    "fsGroup": {"podSecurityContext": {"fsGroup": "10001"}},
     "restore.claimName must name": {"restore": {"from": "/backup/old"}},
 }
 
@@ -59,6 +68,9 @@ def test(bench: Bench) -> None:
     assert any(argument.startswith("--allowed-hosts=kv.example,varve,") and ",$(POD).varve-nodes," in argument
                for argument in pod(rendered["other values"])["containers"][0]["args"])
     assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
+    check_stop(rendered)
+    check_ids(bench, rendered)
+    check_old_values(bench)
     check_bucket(bench, rendered["restore from a bucket"])
     check_compose(bench.compose_services())
 
@@ -74,6 +86,43 @@ def check_selectors(objects: dict[str, Json]) -> None:
     for selector in (objects["Service/varve"]["spec"]["selector"], objects["Service/varve-nodes"]["spec"]["selector"],
                      objects["PodDisruptionBudget/varve"]["spec"]["selector"]["matchLabels"]):
         assert [name for name in labels if selector.items() <= labels[name].items()] == ["StatefulSet/varve"]
+
+
+def check_stop(rendered: dict[str, dict[str, Json]]) -> None:
+    """A node has a minute to stop after its pause, and the backup has time to archive the last writes."""
+    for name, pause in {"defaults": 10, "other values": 120, "no pause": 0}.items():
+        spec = pod(rendered[name])
+        hook = {"preStop": {"exec": {"command": ["sleep", str(pause)]}}} if pause else None
+        assert spec["containers"][0].get("lifecycle") == hook, name
+        assert spec["terminationGracePeriodSeconds"] == pause + 60, name
+    assert pod(rendered["backup to a volume"], "Deployment/varve-backup")["terminationGracePeriodSeconds"] == 90
+
+
+def ids(objects: dict[str, Json]) -> Json:
+    """Returns the user and groups, which must be the same for the nodes, the restore and the backup."""
+    nodes, backup = pod(objects), pod(objects, "Deployment/varve-backup")
+    context = nodes["securityContext"]
+    assert context == backup["securityContext"] and context["runAsNonRoot"]
+    for container in nodes.get("initContainers", []) + nodes["containers"] + backup["containers"]:
+        assert container["securityContext"].keys().isdisjoint(IDS), container["name"]
+    return {field: context[field] for field in IDS if field in context}
+
+
+def check_ids(bench: Bench, rendered: dict[str, dict[str, Json]]) -> None:
+    assert ids(rendered["backup to a volume"]) == dict.fromkeys(IDS, 10001)
+    assert ids(rendered["other values"]) == OTHERS["podSecurityContext"]
+    assert ids(rendered["OpenShift"]) == {}
+    # Null is Helm's own way to drop a default.
+    for context in (None, dict.fromkeys(IDS)):
+        assert ids(bench.template(VOLUME | {"podSecurityContext": context})) == {}
+
+
+def check_old_values(bench: Bench) -> None:
+    """With --reuse-values, Helm takes the defaults of the installed chart, which may lack the pause and the user."""
+    chart = shutil.copytree(CHART, bench.work / "old-values")
+    values = chart / "values.yaml"
+    values.write_text(re.sub(r"(?m)^(preStopSeconds|podSecurityContext):.*\n(  .*\n)*", "", values.read_text()))
+    bench.helm("template", "varve", chart, values={}, refusal="--reset-then-reuse-values")
 
 
 def check_bucket(bench: Bench, objects: dict[str, Json]) -> None:
@@ -92,5 +141,6 @@ def check_compose(services: dict[str, Json]) -> None:
         assert all(port["host_ip"] == "127.0.0.1" for port in service.get("ports", [])), name
         # Only /data belongs to the user of the image.
         assert all(volume["target"] == "/data" or "read_only" in volume for volume in service["volumes"]), name
+    assert services["backup"]["stop_grace_period"] == "1m30s"
     assert all("--insecure" in services[node]["command"] for node in "abc")
     assert all("--allowed-hosts=a,b,c" in services[node]["command"] for node in "abc")

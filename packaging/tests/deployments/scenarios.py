@@ -23,10 +23,14 @@ def restart_under_load(cluster: Cluster, name: str) -> None:
         with cluster.load():
             cluster.await_writes()
             for node in reversed(cluster.nodes):
-                cluster.running[node].stop()
+                cluster.stop(node)
+                cluster.await_writes()
+                missed = max(cluster.acknowledged.copy(), key=lambda key: int(key.removeprefix("key/")))
                 with step(f"    {node} is ready again"):
                     cluster.start(node)
                     cluster.bench.until(f"{node} is ready", lambda: cluster.is_ready(node))
+                answer = cluster.request(node, "GET", f"/v1/key?key={missed}&consistency=stale")
+                assert answer[0] == 200, f"{node} is ready, but lacks a write that it missed: {answer}"
                 cluster.await_writes()
         assert cluster.await_complete() == name
         cluster.check_data()
@@ -61,6 +65,14 @@ def require_secret(release: Release) -> None:
         assert release.request(node, "GET", "/v1/key?key=a", secret="")[0] == 401
 
 
+def check_hosts(cluster: Cluster, *allowed: str) -> None:
+    node = cluster.nodes[0]
+    for host in (*allowed, "localhost", "127.0.0.1"):
+        assert cluster.request(node, "GET", "/v1/cluster", host=host)[0] == 200, host
+    status, body = cluster.request(node, "GET", "/v1/cluster", host="other.example")
+    assert status == 403 and "unknown-host" in body, (status, body)
+
+
 def pods(bench: Bench) -> None:
     secret = bench.run("varve", "secret").strip()
     secrets = {"varve": {"cluster-secret": "a secret of the test's nodes", "first-admin": f"ann:{secret}"},
@@ -71,17 +83,20 @@ def pods(bench: Bench) -> None:
         require_secret(release)
         release.lose_all_volumes()
 
-    with step("  the same with TLS, Redis clients and a backup"):
+    with step("  the same with TLS, Redis clients, allowed hosts and a backup"):
         (lines,) = [text for _, text in examples() if "openssl" in text]
         bench.run("bash", "-ec", re.sub(r"(?m)^kubectl .*", "", lines))
         secrets["varve-tls"] = {name: (bench.work / name).read_text() for name in ("tls.crt", "tls.key", "ca.crt")}
         release = Release(bench, secrets, {
-            "tls": {"secretName": "varve-tls"}, "resp": {"enabled": True},
+            "tls": {"secretName": "varve-tls"}, "resp": {"enabled": True}, "allowedHosts": ["kv.example"],
+            "preStopSeconds": 1,
             "backup": {"repository": REPOSITORY, "encryptionSecretName": "varve-encryption",
                        "extraArgs": ["--interval=1s"]}})
         release.tls = ssl.create_default_context(cafile=bench.work / "ca.crt")
         name = start_all(release)
         require_secret(release)
+        check_hosts(release, "kv.example", "varve", "varve.default.svc", "varve.default.svc.cluster.local",
+                    "varve-0.varve-nodes")
         with release.connect("varve-1", release.service_port(6379), "varve.default.svc") as redis:
             redis.sendall(f"AUTH {secret}\r\nPING\r\n".encode())
             replies = redis.makefile("rb")
@@ -119,7 +134,7 @@ def restore_pods(release: Release) -> None:
         require_secret(release)
 
     with step("  pod 0 restores only into an empty volume, and founds no second cluster"):
-        release.running["varve-0"].stop()
+        release.stop("varve-0")
         release.schedule("varve-0")
         assert "--accept" not in release.initialize("varve-0")
         release.empty("varve-0")
@@ -157,12 +172,15 @@ def compose(bench: Bench) -> None:
     with step("  all services start at once"):
         project = Project(bench)
         name = start_all(project)
+        check_hosts(project, *project.nodes)
         project.start("backup")
     restart_under_load(project, name)
     empty_one_volume(project, name)
 
     with step("  all volumes are emptied; the others wait for a slow restore, and the data are back"):
         project.await_backup()
+        with project.load():  # The backup archives these writes at the latest when it is stopped.
+            project.await_writes()
         project.lose_all_volumes()
         for node in project.nodes[1:]:
             project.start(node)

@@ -12,7 +12,7 @@ from http.client import HTTPException, HTTPSConnection
 import yaml
 
 from .containers import Network
-from .render import VARIANTS, pod
+from .render import VARIANTS, ids, pod
 from .tools import ROOT, Bench, Json, examples, merged, step
 
 # The lines of the manual that need a running pod or a container engine.
@@ -127,4 +127,7 @@ def follow_manual(bench: Bench) -> None:
     for name in ("StatefulSet/varve", "Deployment/varve-backup"):
         for secret in (volume["secret"] for volume in pod(objects, name)["volumes"] if "secret" in volume):
             assert {item["key"] for item in secret["items"]} <= objects[f"Secret/{secret['secretName']}"]["data"].keys()
+    # The manual sets the values for OpenShift. The API server drops the fields of features that are turned off.
+    assert ids(objects) == {}
+    assert pod(objects)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"] == ["sleep", "10"]
     assert "deletionTimestamp" not in objects["PersistentVolumeClaim/varve-backup"]["metadata"]

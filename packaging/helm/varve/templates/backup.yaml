@@ -22,6 +22,8 @@ spec:
       {{- with .Values.backup.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
+      # After SIGTERM, the command archives the last writes.
+      terminationGracePeriodSeconds: 90
       containers:
         - name: backup
           {{- include "varve.container" . | nindent 10 }}

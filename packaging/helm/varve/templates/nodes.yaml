@@ -2,6 +2,8 @@
 {{- $node := list . "node" -}}
 {{- $bootstrap := printf "--bootstrap=%d" (int .Values.replicas) -}}
 {{- $restore := and .Values.restore.from (include "varve.restoreRepository" . | fromYaml) -}}
+{{- /* With --reuse-values, Helm ignores the defaults of new values. The pods would then also lack their fsGroup. */ -}}
+{{- $pause := .Values.preStopSeconds | required "preStopSeconds is missing. Upgrade with --reset-then-reuse-values, not with --reuse-values." | int -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -25,7 +27,8 @@ spec:
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      terminationGracePeriodSeconds: 60
+      # The preStop hook counts against this period.
+      terminationGracePeriodSeconds: {{ add $pause 60 }}
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -125,6 +128,14 @@ spec:
             {{- if .Values.resp.enabled }}
             - {name: resp, containerPort: 6379}
             {{- end }}
+          {{- if $pause }}
+          # A node refuses requests from SIGTERM on, so it must have left the service by then. This runs the image's
+          # sleep, because the sleep action needs Kubernetes 1.30.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sleep, "{{ $pause }}"]
+          {{- end }}
           # Connections wait up to 5 s while the store opens.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ include "varve.scheme" . | upper }}}
