@@ -3,6 +3,8 @@
 import re
 import shutil
 
+import yaml
+
 from .tools import CHART, ROOT, Bench, Json, merged
 
 TLS = {"tls": {"secretName": "varve-tls"}}
@@ -69,7 +71,7 @@ def test(bench: Bench) -> None:
                for argument in pod(rendered["other values"])["containers"][0]["args"])
     assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
     check_stop(rendered)
-    check_ids(bench, rendered)
+    check_ids(rendered)
     check_old_values(bench)
     check_bucket(bench, rendered["restore from a bucket"])
     check_compose(bench.compose_services())
@@ -108,13 +110,10 @@ def ids(objects: dict[str, Json]) -> Json:
     return {field: context[field] for field in IDS if field in context}
 
 
-def check_ids(bench: Bench, rendered: dict[str, dict[str, Json]]) -> None:
+def check_ids(rendered: dict[str, dict[str, Json]]) -> None:
     assert ids(rendered["backup to a volume"]) == dict.fromkeys(IDS, 10001)
     assert ids(rendered["other values"]) == OTHERS["podSecurityContext"]
     assert ids(rendered["OpenShift"]) == {}
-    # Null is Helm's own way to drop a default.
-    for context in (None, dict.fromkeys(IDS)):
-        assert ids(bench.template(VOLUME | {"podSecurityContext": context})) == {}
 
 
 def check_old_values(bench: Bench) -> None:
@@ -122,7 +121,8 @@ def check_old_values(bench: Bench) -> None:
     chart = shutil.copytree(CHART, bench.work / "old-values")
     values = chart / "values.yaml"
     values.write_text(re.sub(r"(?m)^(preStopSeconds|podSecurityContext):.*\n(  .*\n)*", "", values.read_text()))
-    bench.helm("template", "varve", chart, values={}, refusal="--reset-then-reuse-values")
+    old, new = (list(yaml.safe_load_all(bench.helm("template", "varve", each, values={}))) for each in (chart, CHART))
+    assert [each for each in old if each["kind"] == "StatefulSet"][0] in new
 
 
 def check_bucket(bench: Bench, objects: dict[str, Json]) -> None:

@@ -43,8 +43,10 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  {{- range $field, $id := .Values.podSecurityContext }}
-  {{- if not (kindIs "invalid" $id | or (kindIs "string" $id)) }}
+  {{- /* With --reuse-values, Helm ignores the defaults of values that the installed chart lacks. */}}
+  {{- range $field := list "runAsUser" "runAsGroup" "fsGroup" }}
+  {{- $id := dig $field 10001 ($.Values.podSecurityContext | default dict) }}
+  {{- if not (kindIs "string" $id) }}
   {{ $field }}: {{ int64 $id }}
   {{- end }}
   {{- end }}

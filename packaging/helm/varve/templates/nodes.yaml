@@ -2,8 +2,7 @@
 {{- $node := list . "node" -}}
 {{- $bootstrap := printf "--bootstrap=%d" (int .Values.replicas) -}}
 {{- $restore := and .Values.restore.from (include "varve.restoreRepository" . | fromYaml) -}}
-{{- /* With --reuse-values, Helm ignores the defaults of new values. The pods would then also lack their fsGroup. */ -}}
-{{- $pause := .Values.preStopSeconds | required "preStopSeconds is missing. Upgrade with --reset-then-reuse-values, not with --reuse-values." | int -}}
+{{- $pause := hasKey .Values "preStopSeconds" | ternary .Values.preStopSeconds 10 | int -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
