@@ -6,6 +6,7 @@ import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
+import dev.varve.bench.harness.RatioChart;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Steps;
@@ -170,7 +171,7 @@ public final class RedisBench implements Callable<Integer> {
         try {
             measure(run, facts, sections);
         } finally { // A part that fails does not cost the results of the others.
-            publish(facts, servers, sections);
+            publish(facts, sections);
         }
         return ExitCode.OK;
     }
@@ -257,20 +258,19 @@ public final class RedisBench implements Callable<Integer> {
     }
 
     /** The JSON has one report for each part. */
-    private void publish(Map<String, String> facts, List<RedisServer> servers, Map<Part, RedisSection> sections)
-            throws IOException {
+    private void publish(Map<String, String> facts, Map<Part, RedisSection> sections) throws IOException {
         List<String> markdown = new ArrayList<>();
         facts.forEach((name, value) -> markdown.add("- " + name + ": " + value));
         List<String> json = new ArrayList<>(List.of("\"run\":" + new Report(facts, new Results(), List.of()).json()));
-        List<BarChart.Group> rates = new ArrayList<>();
+        List<BarChart.Bar> ratios = new ArrayList<>();
         sections.forEach((part, section) -> {
             markdown.addAll(section.markdown());
             json.add("\"" + part + "\":" + section.report().json());
-            rates.addAll(section.chart());
+            ratios.addAll(section.chart());
         });
-        List<String> titles = servers.stream().map(server -> server.title).toList();
-        Map<String, String> charts =
-                rates.isEmpty() ? Map.of() : Map.of("redis.svg", BarChart.draw("Requests a second", titles, rates));
+        Map<String, String> charts = ratios.isEmpty()
+                ? Map.of()
+                : Map.of("redis.svg", RatioChart.draw("Varve's rate divided by Valkey's", ratios));
         output.publish(console, "redis", markdown, "{" + String.join(",", json) + "}", charts);
     }
 }

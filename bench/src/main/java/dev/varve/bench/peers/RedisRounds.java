@@ -126,16 +126,13 @@ final class RedisRounds implements AutoCloseable {
                 column -> String.format(Locale.ROOT, "%,.1f", results.median(new Series(subject, column, figure))));
     }
 
-    /** Returns the rates of all workloads. */
-    List<BarChart.Group> chart() {
+    /** Returns Varve's rate divided by Valkey's for each workload, as the table of targets has it. */
+    List<BarChart.Bar> chart() {
         return workloads.stream()
-                .map(workload -> new BarChart.Group(
+                .map(workload -> new BarChart.Bar(
                         workload.title(),
-                        titles().stream()
-                                .map(title -> new BarChart.Bar(
-                                        title, results.median(new Series(workload.id(), title, Series.PER_SECOND))))
-                                .filter(bar -> !Double.isNaN(bar.value()))
-                                .toList()))
+                        Results.median(results.values(RedisParts.target(workload, RedisServer.VALKEY, 1)))))
+                .filter(bar -> !Double.isNaN(bar.value()))
                 .toList();
     }
 

@@ -11,9 +11,9 @@ import java.util.stream.Collectors;
  * The results of one part of {@code bench/redis}.
  *
  * @param table a table in Markdown, line by line
- * @param chart the rates for the chart
+ * @param chart the ratios to Valkey, for the chart
  */
-record RedisSection(Report report, List<String> table, List<BarChart.Group> chart) {
+record RedisSection(Report report, List<String> table, List<BarChart.Bar> chart) {
 
     /** Returns the first two lines of a table. */
     static List<String> head(String title, List<String> columns) {
