@@ -22,7 +22,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "doctor",
         description = {
-            "Shows what is wrong with a server, its machine and its cluster, and how to mend it.",
+            "Shows what is wrong with a server, its machine and its cluster, and how to fix it.",
             "It checks disks, limits, clocks, certificates, members, open ports, backups and known damage. It changes"
                     + " nothing, and needs the right monitor.",
             "With --data or --config it checks this machine for a server that does not run. It then asks a server"

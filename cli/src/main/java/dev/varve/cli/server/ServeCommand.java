@@ -150,9 +150,9 @@ public final class ServeCommand implements Callable<Integer> {
             arity = "0..1",
             fallbackValue = "true",
             converter = Bootstrap.Converter.class,
-            description = "Found a cluster, or turn a single server into one. With an empty directory, the node waits"
+            description = "Create a cluster, or turn a single server into one. With an empty directory, the node waits"
                     + " until most other --peers have answered that they belong to no cluster. If several nodes"
-                    + " have this option, one founds and the others join. With a DNS name in --peers, N is the number"
+                    + " have this option, one creates it and the others join. With a DNS name in --peers, N is the number"
                     + " of nodes of the new cluster; most of them must have answered.")
     private Bootstrap bootstrap = Bootstrap.NO;
 
@@ -185,10 +185,11 @@ public final class ServeCommand implements Callable<Integer> {
 
     @Option(
             names = "--force-new-cluster",
-            description = "For the last node of a cluster whose other nodes are lost for good: found a new cluster with"
-                    + " its data, and with it as the only member. Writes that it had stored are kept, even if the lost"
-                    + " cluster had not confirmed them. Refused while another of the --peers runs in its cluster. Has"
-                    + " no effect at later starts.")
+            description =
+                    "For the last node of a cluster whose other nodes are lost for good: create a new cluster with"
+                            + " its data, and with it as the only member. Writes that it had stored are kept, even if the lost"
+                            + " cluster had not confirmed them. Refused while another of the --peers runs in its cluster. Has"
+                            + " no effect at later starts.")
     private boolean forceNewCluster;
 
     @Option(

@@ -29,7 +29,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "import",
         description = {
-            "Stores the entries of a JSON or CSV file, or the files of a directory or zip file.",
+            "Stores the keys of Redis or etcd, the entries of a JSON or CSV file, or the files of a directory or zip"
+                    + " file.",
             "An entry is {\"key\":..,\"value\":..}, or has key64 and value64 in base64. Entries follow"
                     + " each other, or are in an array. In CSV, the columns have these names. The key of a file is"
                     + " its path.",
