@@ -29,7 +29,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Collections of every type, small and large, through power cuts, a full disk, damage and an outage. */
+/**
+ * Collections of every type, small and large, through power cuts, a full disk, damage and an outage.
+ *
+ * <p>{@code -Dvarve.cuts} sets the number of power cuts; the long form has 100.
+ */
 @Tag("proof")
 @Timeout(300)
 class CollectionFaultsTest {

@@ -33,6 +33,9 @@ import org.junit.jupiter.api.io.TempDir;
  * Nodes as processes, one of which was away for more than the log holds, and then lost its disk, while others go on
  * writing. {@code -Dvarve.catchup.mebibytes=2048} makes it so much that is written meanwhile; it prints how long the
  * others' puts took before and while the node was brought up to date.
+ *
+ * <p>In that long form on two processors, the two nodes took 102 and 80 s. The p99 of other puts was 20 and 24 ms
+ * meanwhile, and 14 ms before.
  */
 @Tag("proof")
 class CatchUpTest {

@@ -28,6 +28,9 @@ import org.junit.jupiter.api.io.TempDir;
  * What an operator does with a cluster over the years, under load: it grows from one node to five, each node leads in
  * turn, each disk is replaced, it shrinks, two disks fill up, and in the end one node is left. No acknowledged write is
  * lost, and after each step every node is soon ready.
+ *
+ * <p>The long form is {@code -Dvarve.changing.mebibytes=100 -Dvarve.changing.ready.seconds=15}. Run
+ * {@code ./varve --version} once before it.
  */
 @Tag("proof")
 class ChangingClusterTest {

@@ -45,6 +45,8 @@ import org.junit.jupiter.params.provider.FieldSource;
 /**
  * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
  * line may never be taken out of them. A test of module {@code cli} does the same for commands and options.
+ *
+ * <p>A program that takes every public record apart, and switches over every sealed type and enum, must still compile.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReleasedInterfaceTest {

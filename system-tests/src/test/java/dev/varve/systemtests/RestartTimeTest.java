@@ -22,6 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>{@code -Dvarve.restart.older} names the launcher of the older version. {@code -Dvarve.restart.launcher} replaces
  * that of this checkout, and {@code -Dvarve.restart.kills} sets the number of kills for each.
+ *
+ * <p>Run it on an idle machine. The median may be a tenth above that of the older version, which allows for noise. On
+ * two processors it is 2.3 s.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = RestartTimeTest.OLDER, matches = ".+")

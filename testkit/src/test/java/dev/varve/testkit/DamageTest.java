@@ -30,6 +30,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Damage to the files of a store at rest: whatever is damaged, the store never gives a wrong value and never loses
  * anything silently. It refuses to open and says why, or it opens and answers rightly or with a named error.
+ *
+ * <p>It may refuse to open only if the damage is in the manifest, or in log that must be replayed.
+ * {@code -Dvarve.flips} sets the bits that are flipped in each of two stores; 10000 take two minutes.
  */
 class DamageTest {
 

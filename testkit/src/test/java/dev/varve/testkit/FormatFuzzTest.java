@@ -32,7 +32,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Arbitrary and damaged bytes in front of the readers of formats: they give what was written, or a named error. */
+/**
+ * Arbitrary and damaged bytes in front of the readers of formats: they give what was written, or a named error.
+ *
+ * <p>{@code -Dvarve.tries} sets the number of inputs.
+ */
 class FormatFuzzTest {
 
     private static final long SEGMENT = 0x1234_5678_0000_0001L;

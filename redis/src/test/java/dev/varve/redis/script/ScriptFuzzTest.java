@@ -8,7 +8,11 @@ import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The seeded form of {@link ScriptFuzzTargets}: it changes a few bytes of valid inputs. */
+/**
+ * The seeded form of {@link ScriptFuzzTargets}: it changes a few bytes of valid inputs.
+ *
+ * <p>{@code -Dvarve.script.tries} sets the inputs for each target; the long form has 300000.
+ */
 class ScriptFuzzTest {
 
     private static final int TRIES = Integer.getInteger("varve.script.tries", 3_000);

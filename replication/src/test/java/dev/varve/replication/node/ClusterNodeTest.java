@@ -35,6 +35,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Nodes of a cluster in one process: how they answer repeated requests, and how they react to full, failing and slow
  * disks.
+ *
+ * <p>{@code -Dvarve.cluster.retries} sets the number of repeated requests; the long form has 100000.
  */
 @Tag("proof")
 class ClusterNodeTest {

@@ -22,6 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Generated programs, syntax errors, patterns, formats and encodings give the same replies in Varve and in
  * {@code redis-server}. Skipped if that program is missing.
+ *
+ * <p>{@code -Dvarve.redis.scripts} sets the number of scripts; the long form has 100000. Seed and program are chosen as
+ * in {@link RedisComparisonTest}.
  */
 @Tag("proof")
 class LuaComparisonTest {

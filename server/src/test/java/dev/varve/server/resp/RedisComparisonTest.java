@@ -31,7 +31,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Random commands get the same replies from Varve and from {@code redis-server} 7.2 or 7.0. Skipped if that program is
- * missing. The properties {@code varve.redis.*} are listed in {@code docs/testing.md}.
+ * missing.
+ *
+ * <p>{@code -Dvarve.redis.commands} sets the number of commands on strings and keys, and
+ * {@code -Dvarve.redis.family.commands} that for each other family; the long form has 1000000.
+ * {@code -Dvarve.redis.families=streams,bits} chooses families, and {@code -Dvarve.redis.modes=plain,multi,lua} how
+ * they are sent. {@code -Dvarve.redis.seed} sets the seed, and {@code -Dvarve.redis.program} names another Redis.
  */
 @Tag("proof")
 class RedisComparisonTest {

@@ -23,6 +23,22 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Chaos for a while, or for {@code -Dvarve.chaos.minutes}, from {@code -Dvarve.seed}; or, with
  * {@code -Dvarve.chaos.history=FILE}, only the judgement of a history that an earlier run has kept.
+ *
+ * <p>Clients write and read single keys, counters and groups of keys through all nodes, some with conditions or a time
+ * to live. One or two faults happen at a time, half of them to the leader. The wall clock of one node is always two
+ * hours ahead. Faults for which this machine lacks a tool or right are left out.
+ *
+ * <p>All calls must be linearizable: 503 and 507 mean "not applied", 504 and lost answers "perhaps, at any time from
+ * now on". The checker can order only short histories, so each set of keys is checked after 220 calls, and an undecided
+ * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
+ * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
+ *
+ * <p>Maven's profile {@code chaos} takes {@code -Dminutes} (10), {@code -Dseed}, {@code -Dnodes} (3), {@code -Dclients}
+ * (32) and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
+ * {@code -Dvarve.chaos.planted} plants bugs in a real cluster, all of which must be found.
+ *
+ * <p>The test draws {@code target/chaos/seed-N/timeline.html}. A failed run keeps its history, logs and data there, and
+ * prints the command that checks the history again.
  */
 @Tag("proof")
 class ChaosTest {

@@ -40,6 +40,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Each kind of user sends every request, to a leader and a follower, plain and with TLS. It is refused exactly if its
  * row says so. Keys outside the user's prefix appear in no answer and no count, and do not change.
+ *
+ * <p>Requests are sent alone and in a transaction. A reader and a writer get the same answers and errors, also in
+ * scripts, beside 110,000 foreign keys and more channels than {@code PUBSUB} can list.
  */
 @Tag("proof")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
