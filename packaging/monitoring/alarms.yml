@@ -130,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests to {{ $labels.instance }} wait for memory."
-          manual: docs/operations/server.md#memory
+          manual: docs/reference/limits.md#memory
 
       - alert: VarveCertificateExpires
         expr: varve_certificate_expires_seconds < 14 * 86400

@@ -10,8 +10,8 @@ import java.time.Duration;
 @SuppressWarnings({"UnusedVariable", "unused"})
 final class ManualExamples {
 
-    void readme(byte[] key, byte[] value, byte[] session, byte[] user, byte[] page, byte[] other, byte[] prefix) {
-        // @start region=readme :
+    void reference(byte[] key, byte[] value, byte[] session, byte[] user, byte[] page, byte[] other, byte[] prefix) {
+        // @start region=reference :
         try (EmbeddedStore store = EmbeddedStore.open(Path.of("data"), StoreOptions.defaults())) {
             store.put(key, value); // on disk when it returns
             byte[] stored = store.get(key); // null if the key does not exist

@@ -13,8 +13,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The Java examples of the documentation compile.
@@ -111,11 +109,10 @@ class ManualExamplesTest {
         assertThat(manuals).as("manuals with <pre>{@code in place of {@snippet").isEmpty();
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"README.md", "docs/reference/java.md"})
-    void everyJavaBlockOfAPageIsACompiledRegion(String page) throws IOException {
+    @Test
+    void everyJavaBlockOfTheReferenceIsACompiledRegion() throws IOException {
         List<String> blocks = JAVA_BLOCK
-                .matcher(Files.readString(ROOT.resolve(page)))
+                .matcher(Files.readString(ROOT.resolve("docs/reference/java.md")))
                 .results()
                 .map(block -> block.group(1))
                 .toList();
