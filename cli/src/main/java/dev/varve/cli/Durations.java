@@ -6,10 +6,10 @@ import java.util.regex.Pattern;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Durations as people write them: {@code 500ms}, {@code 10s}, {@code 2m}, {@code 1h}, {@code 7d}; above zero. */
+/** Durations as people write them: {@code 500ms}, {@code 10s}, {@code 2min}, {@code 1h}, {@code 7d}; above zero. */
 public final class Durations implements ITypeConverter<Duration> {
 
-    private static final Pattern FORM = Pattern.compile("([0-9]{1,9})(ms|s|m|h|d)");
+    private static final Pattern FORM = Pattern.compile("([0-9]{1,9})(ms|s|m|min|h|d)");
 
     @Override
     public Duration convert(String text) {
@@ -19,7 +19,7 @@ public final class Durations implements ITypeConverter<Duration> {
             Duration duration = switch (matcher.group(2)) {
                 case "ms" -> Duration.ofMillis(number);
                 case "s" -> Duration.ofSeconds(number);
-                case "m" -> Duration.ofMinutes(number);
+                case "m", "min" -> Duration.ofMinutes(number);
                 case "h" -> Duration.ofHours(number);
                 default -> Duration.ofDays(number);
             };
@@ -28,7 +28,7 @@ public final class Durations implements ITypeConverter<Duration> {
             }
         }
         throw new TypeConversionException(
-                "'" + text + "' is not a duration. Use a number above 0 with ms, s, m, h or d, such as 10s");
+                "'" + text + "' is not a duration. Use a number above 0 with ms, s, min, h or d, such as 10s");
     }
 
     /** A duration as one may write it. */

@@ -52,6 +52,7 @@ class ConvertersTest {
         assertThat(durations.convert("500ms")).isEqualTo(Duration.ofMillis(500));
         assertThat(durations.convert("10s")).isEqualTo(Duration.ofSeconds(10));
         assertThat(durations.convert("2m")).isEqualTo(Duration.ofMinutes(2));
+        assertThat(durations.convert("2min")).isEqualTo(Duration.ofMinutes(2));
         assertThat(durations.convert("1h")).isEqualTo(Duration.ofHours(1));
         assertThat(durations.convert("7d")).isEqualTo(Duration.ofDays(7));
         for (String wrong : List.of("", "10", "s", "0s", "-1s", "1w", "1.5s")) {

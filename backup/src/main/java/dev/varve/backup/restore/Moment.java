@@ -1,10 +1,9 @@
 package dev.varve.backup.restore;
 
 import dev.varve.backup.format.BackupName;
+import dev.varve.storage.io.Environment;
 import java.time.Instant;
-import java.time.LocalDateTime;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
+import java.time.ZoneId;
 import java.util.HexFormat;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -26,12 +25,18 @@ public sealed interface Moment {
     /** The state of a backup, without archived entries. */
     record OfBackup(BackupName name) implements Moment {}
 
+    /** Parses a moment by the clock and the zone of this machine. */
+    static Moment parse(String given) {
+        return parse(given, Environment.system().wallClock().instant(), ZoneId.systemDefault());
+    }
+
     /**
-     * Parses {@code latest}, a time with a zone, a revision, {@code before:} with a revision, or the name of a backup.
+     * Parses {@code latest}, a time as {@link TypedTime} reads it, a revision, {@code before:} with a revision, or the
+     * name of a backup.
      *
      * @throws IllegalArgumentException if the text is none of these; its message says what is expected
      */
-    static Moment parse(String given) {
+    static Moment parse(String given, Instant now, ZoneId local) {
         String text = given.strip();
         if (text.equalsIgnoreCase("latest")) {
             return LATEST;
@@ -44,7 +49,13 @@ public sealed interface Moment {
         Matcher parts = Pattern.compile("(?i)(before:)?(\"?)([0-9a-f]{9,16})-(\\d{1,18})\\2")
                 .matcher(text);
         if (!parts.matches()) {
-            return new AtTime(time(text));
+            Instant time = TypedTime.parse(text, now, local);
+            if (time == null) {
+                throw new IllegalArgumentException("'" + text + "' is not a moment. Use latest, a time such as"
+                        + " 2026-12-23T10:00:00Z or '10 minutes ago', a revision such as 677b0bfd6bec8399-812 or"
+                        + " before:677b0bfd6bec8399-812, or the name of a backup");
+            }
+            return new AtTime(time);
         }
         long revision = Long.parseLong(parts.group(4)) - (parts.group(1) == null ? 0 : 1);
         if (revision < 0) {
@@ -53,31 +64,16 @@ public sealed interface Moment {
         return new AtRevision(HexFormat.fromHexDigitsToLong(parts.group(3)), revision);
     }
 
-    private static Instant time(String text) {
-        // Also the forms that 'date' prints: a space before the time or zone, a decimal comma, a zone without colon.
-        String iso = text.replaceFirst("^(\\d{4}-\\d\\d-\\d\\d) ", "$1T")
-                .replaceFirst("(:\\d\\d),(\\d)", "$1.$2")
-                .replaceFirst(" ?UTC$", "Z")
-                .replaceFirst(" ?([+-]\\d\\d):?(\\d\\d)$", "$1:$2");
-        try {
-            return OffsetDateTime.parse(iso).toInstant();
-        } catch (DateTimeParseException e) {
-            throw new IllegalArgumentException(
-                    lacksZone(iso)
-                            ? "'" + text + "' has no time zone. Add Z for UTC, or an offset such as +01:00"
-                            : "'" + text + "' is not a moment. Use latest, a time such as 2026-12-23T10:00:00Z, a"
-                                    + " revision such as 677b0bfd6bec8399-812 or before:677b0bfd6bec8399-812, or the"
-                                    + " name of a backup",
-                    e);
+    /**
+     * Parses only a time.
+     *
+     * @throws IllegalArgumentException if the text is no time; its message says what is expected
+     */
+    static Instant parseTime(String given, Instant now) {
+        Instant time = TypedTime.parse(given.strip(), now, ZoneId.systemDefault());
+        if (time == null) {
+            throw new IllegalArgumentException("'" + given + "' is not a time");
         }
-    }
-
-    private static boolean lacksZone(String text) {
-        try {
-            var _ = LocalDateTime.parse(text);
-            return true;
-        } catch (DateTimeParseException e) {
-            return false;
-        }
+        return time;
     }
 }

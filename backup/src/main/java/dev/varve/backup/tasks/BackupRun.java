@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
@@ -46,9 +47,15 @@ public final class BackupRun {
      * @param every the time between backups
      * @param interval the time between requests for the log
      * @param keep how long every moment stays restorable; null if nothing is pruned
+     * @param keepMayMeanMonths true if prunes must pass the {@link MinutesCheck}
      */
     public record Schedule(
-            Duration every, Duration interval, @Nullable Duration keep) {}
+            Duration every, Duration interval, @Nullable Duration keep, boolean keepMayMeanMonths) {
+
+        public Schedule(Duration every, Duration interval, @Nullable Duration keep) {
+            this(every, interval, keep, false);
+        }
+    }
 
     /**
      * What the last reading of the catalog showed.
@@ -125,6 +132,25 @@ public final class BackupRun {
         } finally {
             loops.forEach(loop -> loop.stop(STOP_WAIT));
         }
+    }
+
+    /**
+     * Archives the writes that were acknowledged before this call. Called after {@link #run} has ended.
+     *
+     * @return the time before which all writes can be restored
+     */
+    public Instant finish() throws IOException {
+        archiveLoop.join();
+        open();
+        Opened open = opened;
+        LogArchiver.Position end = open == null ? null : open.archiver().catchUp();
+        if (end != null && !isAnchored()) {
+            survey();
+        }
+        if (end == null || !isAnchored()) {
+            throw new BackupException("The log archive does not continue a complete backup.");
+        }
+        return end.until();
     }
 
     private synchronized void open() throws IOException {
@@ -282,6 +308,9 @@ public final class BackupRun {
     }
 
     private void prune(Opened open, Duration keep) throws IOException {
+        if (schedule.keepMayMeanMonths()) {
+            MinutesCheck.check(open.repository(), keep, context);
+        }
         Prune.Result result = Prune.delete(open.repository(), keep, context);
         if (!result.isEmpty()) {
             context.progress()

@@ -6,6 +6,7 @@ import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.collections.Head;
@@ -15,6 +16,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -35,6 +37,14 @@ public final class ChangeSearch {
     public interface Sink {
         void accept(ArchivedChange change) throws IOException;
     }
+
+    /**
+     * What a search around a time has left out.
+     *
+     * @param any true if more changes match than fit on one of the sides
+     * @param deletes how many of them are deletes of single keys near the time; expiries do not count
+     */
+    public record Omitted(boolean any, long deletes) {}
 
     /** The entries of a piece after an index. Earlier ones repeat another piece, or precede the first backup. */
     private record Slice(StoredPiece piece, long afterIndex) {}
@@ -65,13 +75,73 @@ public final class ChangeSearch {
         forward(from, to, Long.MAX_VALUE, sink);
     }
 
-    /** Finds the last changes before a time, and the first ones from that time on. */
-    public void around(Instant time, int eachSide, Sink sink) throws IOException {
+    /**
+     * Finds the last changes before a time, the first ones from that time on, and all range deletes near it.
+     *
+     * @param near how far from the time the range deletes are searched
+     */
+    public Omitted around(Instant time, int eachSide, Duration near, Sink sink) throws IOException {
         progress.begin("Searching", -1, ProgressListener.Unit.BYTES);
-        for (ArchivedChange change : before(time, eachSide)) {
-            sink.accept(change);
+        Selection selection = new Selection(eachSide, sink);
+        // One more change on each side shows whether the list is cut.
+        Deque<ArchivedChange> last = before(time, eachSide + 1);
+        if (!last.isEmpty()) {
+            Instant from = Times.earlier(time.minus(near), last.getFirst().time());
+            forward(from, time.minusNanos(1), Long.MAX_VALUE, selection::addBefore);
+            selection.endBefore();
         }
-        forward(time, Instant.MAX, eachSide, sink);
+        Instant to = time.plus(near);
+        forward(time, to, Long.MAX_VALUE, selection::addAfter);
+        if (selection.after <= eachSide) {
+            forward(to.plusNanos(1), Instant.MAX, eachSide + 1 - selection.after, selection::addAfter);
+        }
+        return new Omitted(selection.cut, selection.deletes);
+    }
+
+    /** Passes on the changes next to a time, and every range delete. */
+    private static final class Selection {
+
+        private final int eachSide;
+        private final Sink sink;
+        private final Deque<ArchivedChange> before = new ArrayDeque<>();
+        private long after;
+        private boolean cut;
+        private long deletes;
+
+        Selection(int eachSide, Sink sink) {
+            this.eachSide = eachSide;
+            this.sink = sink;
+        }
+
+        void addBefore(ArchivedChange change) throws IOException {
+            before.addLast(change);
+            if (before.size() > eachSide) {
+                addFar(before.removeFirst());
+            }
+        }
+
+        void endBefore() throws IOException {
+            for (ArchivedChange change : before) {
+                sink.accept(change);
+            }
+        }
+
+        void addAfter(ArchivedChange change) throws IOException {
+            if (after++ < eachSide) {
+                sink.accept(change);
+            } else {
+                addFar(change);
+            }
+        }
+
+        private void addFar(ArchivedChange change) throws IOException {
+            cut = true;
+            if (change.kind() == ArchivedChange.Kind.DELETE_RANGE) {
+                sink.accept(change);
+            } else if (change.kind() == ArchivedChange.Kind.DELETE) {
+                deletes++;
+            }
+        }
     }
 
     private void forward(Instant from, Instant to, long limit, Sink sink) throws IOException {

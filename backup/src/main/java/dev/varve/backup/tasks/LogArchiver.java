@@ -90,6 +90,10 @@ final class LogArchiver {
     private final List<String> gaps = new ArrayList<>();
 
     private int leader;
+
+    /** True if the last step has archived every write that was acknowledged before it. */
+    private boolean current;
+
     private volatile boolean continued;
 
     /** Finds the end of the newest timeline. */
@@ -155,6 +159,7 @@ final class LogArchiver {
 
     /** Archives one answer of the leader. Returns true if the next step should follow at once. */
     boolean step() throws IOException {
+        current = false;
         if (pending != null) {
             store(pending);
         }
@@ -178,10 +183,20 @@ final class LogArchiver {
         continued = true;
         noteGaps();
         append(at, answer);
+        current = answer.complete();
         long bytes = answer.entries().stream()
                 .mapToLong(entry -> RecordHeader.BYTES + entry.payload().limit())
                 .sum();
         return !answer.complete() && bytes >= FULL_BYTES;
+    }
+
+    /** Archives every write that was acknowledged before this call. Returns null if the timeline has ended. */
+    @Nullable
+    Position catchUp() throws IOException {
+        do {
+            var _ = step();
+        } while (!current && position != null);
+        return current ? position : null;
     }
 
     private String address() {

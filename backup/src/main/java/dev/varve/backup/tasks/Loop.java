@@ -50,6 +50,11 @@ final class Loop {
         }
     }
 
+    /** Waits until a stopped thread has ended its step. */
+    void join() {
+        thread.join();
+    }
+
     /** Throws the failure that has ended the thread, if any. */
     void check() throws IOException {
         switch (failure) {

@@ -192,6 +192,51 @@ class BackupRunTest {
     }
 
     @Test
+    void aRunThatIsStoppedArchivesOnceMoreOrFails() throws IOException {
+        BackupRun run = scene.startRun();
+        scene.server.write(5);
+        Instant stopped = scene.clock.instant();
+        assertThat(run.finish()).isAfterOrEqualTo(stopped);
+        scene.assertRestoresLatest();
+
+        scene.node.down = true;
+        assertThatThrownBy(run::finish).hasMessageContaining("is down");
+    }
+
+    @Test
+    void aRunThatIsStoppedInItsFirstBackupClaimsNothing() throws IOException {
+        BackupRun run = scene.run(scene.repository, null, scene.node);
+        scene.node.network = (hold, file, offset) -> {
+            throw new Interleaving.Killed();
+        };
+        assertThatThrownBy(run::maintain).isInstanceOf(Interleaving.Killed.class);
+        scene.server.write(5);
+        assertThatThrownBy(run::finish).hasMessageContaining("does not continue a complete backup");
+    }
+
+    @Test
+    void minutesThatMayMeanMonthsDeleteNoOldBackupAndDoNotStopTheArchive() throws IOException {
+        Duration keep = Duration.ofMinutes(6);
+        for (int i = 0; i < 2; i++) {
+            var _ = scene.create();
+            scene.server.write(1);
+            scene.clock.advance(Duration.ofHours(1));
+        }
+        MinutesCheck.check(scene.open(), keep, scene.context());
+        scene.clock.advance(Duration.ofDays(1));
+        BackupRun run = new BackupRun(
+                scene.destination(scene.repository),
+                List.of(scene.node),
+                new BackupRun.Schedule(Duration.ofDays(7), Duration.ofSeconds(10), keep, true),
+                Scene.WORK,
+                scene.context());
+        scene.archive(run, 3, 2);
+        assertThat(scene.notes).anyMatch(note -> note.contains("Write 6min for minutes, or 180d for months."));
+        assertThat(scene.catalog().backups()).hasSize(2);
+        scene.assertRestoresLatest();
+    }
+
+    @Test
     void aServerThatIsDownAtFirstIsAwaited() throws IOException {
         scene.node.down = true;
         BackupRun run = scene.startRun();

@@ -7,6 +7,7 @@ import dev.varve.backup.progress.ProgressListener;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,8 +49,8 @@ class ChangeSearchTest {
 
     private List<Long> around(Instant time, KeyRange range) throws IOException {
         List<Long> found = new ArrayList<>();
-        new ChangeSearch(catalog, change -> change.touches(range), ProgressListener.NONE)
-                .around(time, 3, change -> found.add(change.revision()));
+        var _ = new ChangeSearch(catalog, change -> change.touches(range), ProgressListener.NONE)
+                .around(time, 3, Duration.ZERO, change -> found.add(change.revision()));
         return found;
     }
 
@@ -70,6 +71,23 @@ class ChangeSearchTest {
                 .containsExactly(21L, 31L, 41L, 50L, 51L, 61L);
         assertThat(around(Instant.EPOCH, KeyRange.all())).containsExactly(1L, 2L, 3L);
         assertThat(around(before(100).plusSeconds(60), KeyRange.all())).containsExactly(98L, 99L, 100L);
+    }
+
+    @Test
+    void aroundShowsTheRangeDeletesNearByAndSaysWhetherItIsCut() throws IOException {
+        Duration near = Duration.ofMinutes(10);
+        ChangeSearch search = new ChangeSearch(catalog, change -> true, ProgressListener.NONE);
+        List<Long> found = new ArrayList<>();
+        ChangeSearch.Sink sink = change -> found.add(change.revision());
+        assertThat(search.around(before(10), 2, near, sink).any()).isTrue();
+        assertThat(found).containsExactly(8L, 9L, 10L, 11L, 50L);
+        found.clear();
+        assertThat(search.around(before(90), 2, near, sink).any()).isTrue();
+        assertThat(found).containsExactly(50L, 88L, 89L, 90L, 91L);
+
+        assertThat(search.around(before(51), 50, near, sink).any()).isFalse();
+        assertThat(search.around(before(50), 50, Duration.ZERO, sink).any()).isTrue();
+        assertThat(search.around(before(52), 50, Duration.ZERO, sink).any()).isTrue();
     }
 
     @Test

@@ -61,7 +61,7 @@ class LongArchiveTest {
             Instant last = period.to().minusSeconds(15);
             List<Long> found = new ArrayList<>();
             new ChangeSearch(catalog, change -> true, ProgressListener.NONE)
-                    .around(last, 1, change -> found.add(change.revision()));
+                    .around(last, 1, Duration.ZERO, change -> found.add(change.revision()));
             assertThat(found).containsExactly(PIECES - 2, PIECES - 1);
             assertThat(Prune.preview(repository, Duration.ofDays(30), scene.context())
                             .pieces())

@@ -20,6 +20,7 @@ import dev.varve.protocol.Utf8;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.concurrent.Callable;
@@ -41,6 +42,7 @@ import tools.jackson.core.JsonGenerator;
 final class BackupLogCommand implements Callable<Integer> {
 
     private static final int AROUND_CHANGES = 20;
+    private static final Duration NEAR = Duration.ofMinutes(10);
 
     private final Console console;
 
@@ -56,7 +58,8 @@ final class BackupLogCommand implements Callable<Integer> {
     @Option(
             names = "--around",
             paramLabel = "TIME",
-            description = "Show 20 changes on each side of this time, such as 2026-12-23T10:00:00Z.")
+            description = "Show 20 changes on each side of this time, and all range deletes within 10 minutes of it."
+                    + " A time is written like 2026-12-23T10:00:00Z or '10 minutes ago'.")
     private @Nullable String around;
 
     @Option(names = "--from", paramLabel = "TIME", description = "Show the changes from this time on.")
@@ -74,8 +77,11 @@ final class BackupLogCommand implements Callable<Integer> {
             description = "Only changes of keys with this prefix, also by range deletes.")
     private @Nullable String prefix;
 
-    @Option(names = "--deletes", description = "Only deletes, range deletes, and keys that expired.")
+    @Option(names = "--deletes", description = "Only deletes and range deletes by clients.")
     private boolean deletes;
+
+    @Option(names = "--expiries", description = "Only keys that expired. With --deletes, both are shown.")
+    private boolean expiries;
 
     private long printed;
 
@@ -88,16 +94,16 @@ final class BackupLogCommand implements Callable<Integer> {
         if (around != null && (from != null || to != null)) {
             throw new Usage("Give either --around, or --from and --to.");
         }
-        Instant center = around == null ? null : time("--around", around);
-        Instant first = from == null ? Instant.MIN : time("--from", from);
-        Instant last = to == null ? Instant.MAX : time("--to", to);
+        Environment environment = Environment.system();
+        Instant now = environment.wallClock().instant();
+        Instant center = around == null ? null : time("--around", around, now);
+        Instant first = from == null ? Instant.MIN : time("--from", from, now);
+        Instant last = to == null ? Instant.MAX : time("--to", to, now);
         if (first.isAfter(last)) {
             throw new Usage("--from is after --to.");
         }
         KeyRange range = range();
-        Predicate<ArchivedChange> filter =
-                change -> (!deletes || change.kind() != ArchivedChange.Kind.PUT) && change.touches(range);
-        Environment environment = Environment.system();
+        Predicate<ArchivedChange> filter = change -> isWanted(change.kind()) && change.touches(range);
         try (Repository repository = location.repository(console, environment);
                 TaskProgress progress = TaskProgress.withoutBar(console)) {
             Catalog catalog = Catalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
@@ -106,7 +112,7 @@ final class BackupLogCommand implements Callable<Integer> {
             if (center == null) {
                 search.between(first, last, this::print);
             } else {
-                search.around(center, AROUND_CHANGES, this::print);
+                sayOmitted(search.around(center, AROUND_CHANGES, NEAR, this::print), center);
             }
             if (printed == 0) {
                 console.say(
@@ -119,16 +125,37 @@ final class BackupLogCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    private static Instant time(String option, String text) {
+    private Instant time(String option, String text, Instant now) {
         try {
-            if (Moment.parse(text) instanceof Moment.AtTime(Instant time)) {
-                return time;
-            }
+            Instant time = Moment.parseTime(text, now);
+            Reports.sayTime(console, option, text, time);
+            return time;
         } catch (IllegalArgumentException e) {
-            // Its message also offers revisions and backups, which only a restore takes.
+            throw new Usage(option + " needs a time with a zone, such as 2026-12-23T10:00:00Z, or one such as"
+                    + " '10 minutes ago'. " + e.getMessage() + ".");
         }
-        throw new Usage(option + " is '" + text + "', but must be a time with a zone, such as"
-                + " 2026-12-23T10:00:00Z or 2026-12-23T11:00:00+01:00.");
+    }
+
+    private boolean isWanted(ArchivedChange.Kind kind) {
+        return switch (kind) {
+            case PUT -> !deletes && !expiries;
+            case DELETE, DELETE_RANGE -> deletes || !expiries;
+            case EXPIRE -> expiries || !deletes;
+        };
+    }
+
+    private void sayOmitted(ChangeSearch.Omitted omitted, Instant center) throws IOException {
+        if (!omitted.any()) {
+            return;
+        }
+        console.out().flush();
+        console.say("The list is cut. It has at most " + AROUND_CHANGES + " changes on each side, and all range deletes"
+                + " within " + Reports.length(NEAR) + "."
+                + (omitted.deletes() == 0
+                        ? ""
+                        : " It leaves out " + Reports.count(omitted.deletes(), "delete") + " of single keys."));
+        console.say("To see more, replace --around by --from " + Times.show(center.minus(NEAR)) + " --to "
+                + Times.show(center.plus(NEAR)) + (deletes || expiries ? "." : ". --deletes leaves out the puts."));
     }
 
     private KeyRange range() {

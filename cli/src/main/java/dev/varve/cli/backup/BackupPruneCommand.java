@@ -6,6 +6,7 @@ import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.tasks.MinutesCheck;
 import dev.varve.backup.tasks.Prune;
 import dev.varve.backup.tasks.TaskContext;
 import dev.varve.cli.Console;
@@ -16,6 +17,7 @@ import dev.varve.cli.Sizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -42,9 +44,11 @@ final class BackupPruneCommand implements Callable<Integer> {
             names = "--keep",
             paramLabel = "DURATION",
             required = true,
+            converter = Keep.Converter.class,
             description = "Keep every moment of this time restorable, such as 30d. So the newest backup before that"
-                    + " time stays, too.")
-    private Duration keep = Duration.ZERO;
+                    + " time stays, too. The unit m means minutes, and is refused if it would delete a backup that is"
+                    + " older than a day.")
+    private Keep keep = new Keep(Duration.ZERO, false);
 
     @Option(
             names = {"-y", "--yes"},
@@ -58,25 +62,30 @@ final class BackupPruneCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Environment environment = Environment.system();
+        Instant since = environment.wallClock().instant().minus(keep.length());
         Prune.Result result;
         try (Repository repository = location.repository(console, environment);
                 var _ = new Interruptible(console, "Interrupted. The remaining backups are complete.");
                 TaskProgress progress = new TaskProgress(console)) {
             OpenRepository open = OpenRepository.open(repository, location.cipher(console, environment));
             TaskContext context = new TaskContext(environment, Pause.REAL, progress);
-            result = yes ? Prune.delete(open, keep, context) : Prune.preview(open, keep, context);
+            if (keep.mayMeanMonths()) {
+                MinutesCheck.check(open, keep.length(), context);
+            }
+            result = yes ? Prune.delete(open, keep.length(), context) : Prune.preview(open, keep.length(), context);
         }
         if (output.format() == OutputFormat.JSON) {
-            printJson(result);
+            printJson(result, since);
         } else {
-            printText(result);
+            printText(result, since);
         }
         return ExitCode.OK;
     }
 
-    private void printJson(Prune.Result result) throws IOException {
+    private void printJson(Prune.Result result, Instant since) throws IOException {
         Reports.printJson(console, json -> {
             json.writeBooleanProperty("deleted", yes);
+            json.writeStringProperty("keptSince", since.toString());
             Reports.writeNames(json, "backups", result.backups());
             json.writeNumberProperty("files", result.files());
             json.writeNumberProperty("pieces", result.pieces());
@@ -86,7 +95,7 @@ final class BackupPruneCommand implements Callable<Integer> {
         });
     }
 
-    private void printText(Prune.Result result) throws IOException {
+    private void printText(Prune.Result result, Instant since) throws IOException {
         String label = yes ? "deleted   " : "delete    ";
         for (BackupName backup : result.backups()) {
             console.println(label + "the backup " + backup);
@@ -95,7 +104,9 @@ final class BackupPruneCommand implements Callable<Integer> {
             console.println(label + Reports.count(result.files(), "file") + " and "
                     + Reports.count(result.pieces(), "piece") + " of the log, " + Sizes.show(result.sizeBytes()));
         }
-        console.println((yes ? "kept      " : "keep      ")
+        String kept = yes ? "kept      " : "keep      ";
+        console.println(kept + "the last " + Reports.length(keep.length()) + ", since " + Times.show(since));
+        console.println(kept
                 + Reports.count(result.kept().size(), "backup")
                 + (result.kept().isEmpty()
                         ? ""

@@ -10,11 +10,14 @@ import dev.varve.backup.tasks.TaskContext;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Durations;
+import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Usage;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -28,9 +31,13 @@ import picocli.CommandLine.Option;
         description = {
             "Archives the log and makes backups, until it is stopped.",
             "Every moment since the first backup can then be restored. It retries whatever fails, and reports its"
-                    + " progress to the nodes for their metrics. --url must name each node, not a load balancer."
+                    + " progress to the nodes for their metrics. --url must name each node, not a load balancer.",
+            "When it is stopped, it archives the last writes. The exit code is 1 if it cannot."
         })
 final class BackupRunCommand implements Callable<Integer> {
+
+    private static final String NOT_ARCHIVED =
+            "Stopped, but the repository may lack the last writes. To add them, run 'varve backup create'.";
 
     private static final Duration LONGEST = Duration.ofDays(100 * 365);
 
@@ -57,9 +64,10 @@ final class BackupRunCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             paramLabel = "DURATION",
+            converter = Keep.Converter.class,
             description = "Prune after each backup, and keep every moment of this time restorable, such as 30d."
                     + " Default: keep everything.")
-    private @Nullable Duration keep;
+    private @Nullable Keep keep;
 
     BackupRunCommand(Console console) {
         this.console = console;
@@ -74,23 +82,49 @@ final class BackupRunCommand implements Callable<Integer> {
         try (Repository repository = location.repository(console, environment)) {
             Destination destination = copying.destination(repository, location.cipher(console, environment));
             try (Sources sources = new Sources(NodeSource.of(connection, false, copying.bytesPerSecond()));
-                    var _ = Interruptible.service(console);
+                    Interruptible signals = Interruptible.service(console, NOT_ARCHIVED);
                     TaskProgress shown = new TaskProgress(console)) {
                 ProgressListener progress = new Timed(shown, environment.wallClock());
                 progress.note("Backing up to " + repository.location() + ": a backup every " + Reports.length(every)
                         + ", and the log every " + Reports.length(interval) + ". "
-                        + (keep == null
-                                ? "Nothing is pruned."
-                                : "The last " + Reports.length(keep) + " stay restorable."));
-                new BackupRun(
-                                destination,
-                                sources.all(),
-                                new BackupRun.Schedule(every, interval, keep),
-                                copying.workDirectory(console),
-                                new TaskContext(environment, Pause.REAL, progress))
-                        .run();
+                        + describeKeep(environment.wallClock().instant()));
+                BackupRun run = new BackupRun(
+                        destination,
+                        sources.all(),
+                        keep == null
+                                ? new BackupRun.Schedule(every, interval, null)
+                                : new BackupRun.Schedule(every, interval, keep.length(), keep.mayMeanMonths()),
+                        copying.workDirectory(console),
+                        new TaskContext(environment, Pause.REAL, progress));
+                return runUntilStopped(run, signals, progress);
             }
         }
+    }
+
+    private String describeKeep(Instant now) {
+        return keep == null
+                ? "Nothing is pruned."
+                : "The last " + Reports.length(keep.length()) + " stay restorable, at present since "
+                        + Times.show(now.minus(keep.length())) + ".";
+    }
+
+    private static int runUntilStopped(BackupRun run, Interruptible signals, ProgressListener progress)
+            throws IOException {
+        try {
+            run.run();
+        } catch (InterruptedIOException e) {
+            if (!Thread.interrupted()) {
+                throw e;
+            }
+        }
+        try {
+            progress.note("All writes before " + Times.show(run.finish()) + " are archived.");
+        } catch (IOException e) {
+            progress.note("Cannot archive the last writes: " + ErrorMessage.of(e));
+            return ExitCode.FAILED;
+        }
+        signals.succeed("Stopped.");
+        var _ = run.report();
         return ExitCode.OK;
     }
 

@@ -11,34 +11,42 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Interruptible implements AutoCloseable {
 
-    private static final long CLEANUP_SECONDS = 15;
+    /** Less than the 30 s that Kubernetes gives a pod by default. */
+    private static final long CLEANUP_SECONDS = 25;
 
     private final Thread hook;
     private final CountDownLatch closed = new CountDownLatch(1);
     private final Thread worker = Thread.currentThread();
     private final Console console;
     private volatile String message;
+    private volatile int exitCode = ExitCode.FAILED;
 
     /** @param message says what an interrupted command has left, and how to continue */
     public Interruptible(Console console, String message) {
         this(console, message, false);
     }
 
-    private Interruptible(Console console, String message, boolean succeeds) {
+    private Interruptible(Console console, String message, boolean service) {
         this.console = console;
         this.message = message;
         hook = Thread.ofPlatform().name("varve-stop").unstarted(() -> {
             stop();
-            if (succeeds) {
-                Runtime.getRuntime().halt(ExitCode.OK);
+            if (service) {
+                Runtime.getRuntime().halt(exitCode);
             }
         });
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
-    /** For a command that runs until it is stopped. A stop is no failure, so the exit code is 0. */
-    static Interruptible service(Console console) {
-        return new Interruptible(console, "Stopped.", true);
+    /** For a command that runs until it is stopped. The exit code is 1 unless it calls {@link #succeed} in time. */
+    static Interruptible service(Console console, String message) {
+        return new Interruptible(console, message, true);
+    }
+
+    /** Records that a service has stopped cleanly. */
+    void succeed(String message) {
+        this.message = message;
+        exitCode = ExitCode.OK;
     }
 
     /** Replaces the message, also if the signal has already arrived. */

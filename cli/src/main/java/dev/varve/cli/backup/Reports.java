@@ -138,6 +138,13 @@ final class Reports {
         return duration.toSeconds() >= 1 ? count(duration.toSeconds(), "second") : duration.toMillis() + " ms";
     }
 
+    /** Says in UTC how an option's time was understood, unless it was given in that form. */
+    static void sayTime(Console console, String option, String given, Instant time) {
+        if (!given.strip().matches("(?i)[-\\d]+T[:.\\d]+Z")) {
+            console.say(option + " '" + text(given.strip()) + "' is " + Times.show(time) + ".");
+        }
+    }
+
     static String age(Instant time, Instant now) {
         return time.isAfter(now)
                 ? length(Duration.between(now, time)) + " ahead"

@@ -23,8 +23,11 @@ public final class RepositoryOptions {
     private static final String KEY_OPTION = "--encryption-key-file";
     private static final String KEY_VARIABLE = "VARVE_ENCRYPTION_KEY_FILE";
 
-    /** Another scheme, or a mistyped {@code s3://}, which must not become a local directory. */
-    private static final Pattern URL = Pattern.compile("(?is)(s3:|[a-z][a-z0-9+.-]*:/).*");
+    /**
+     * A colon before the first slash: another scheme, a mistyped {@code s3://}, or a remote place as scp and rclone
+     * name it. None of these must become a local directory.
+     */
+    private static final Pattern REMOTE = Pattern.compile("(?s)[^/]*:.*");
 
     @Parameters(
             index = "0",
@@ -49,9 +52,10 @@ public final class RepositoryOptions {
         if (remote != null) {
             return remote;
         }
-        if (location.isEmpty() || URL.matcher(location).matches()) {
+        if (location.isEmpty() || REMOTE.matcher(location).matches()) {
             throw new Usage("The repository must be a directory or s3://BUCKET/PREFIX. For another store than Amazon"
-                    + " S3, add --s3-endpoint URL.");
+                    + " S3, add --s3-endpoint URL. Mount a directory of another machine first. For a local directory with"
+                    + " a colon in its name, write ./NAME.");
         }
         return new DirectoryRepository(environment, new Paths(console.environment()).convert(location));
     }

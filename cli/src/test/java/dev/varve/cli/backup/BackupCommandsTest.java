@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.client.PutOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.server.ServerOptions;
@@ -13,7 +14,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -83,6 +86,7 @@ class BackupCommandsTest {
         assertThat(output("list", "-o", "json")).contains("\"verified\":\"2", "\"periods\":[{\"from\":", name);
 
         assertThat(output("prune", "--keep", "30d", "--yes")).endsWith("Nothing is older than needed.\n");
+        assertThat(output("prune", "--keep", "6m")).containsPattern("keep      the last 6 minutes, since 2\\S+Z\n");
         assertThat(output("prune", "--keep", "1ms")).endsWith("Nothing was deleted. Repeat with --yes.\n");
         assertThat(output("list", "-o", "raw").lines()).hasSize(2);
         for (int tries = 0; !output("list", "-o", "raw").equals(name + "\n"); tries++) {
@@ -173,6 +177,72 @@ class BackupCommandsTest {
         assertThat(output("log", "--to", "2000-01-01T00:00:00Z")).isEmpty();
         assertThat(shell.err()).startsWith("No archived change matches.");
         assertThat(output("list")).contains("o====");
+    }
+
+    /** Runs {@code backup run} with an interval that never passes, and stops it after some writes. */
+    private void archive(Runnable writes) throws Exception {
+        var _ = output("create");
+        Shell running = new Shell();
+        running.environment.putAll(shell.environment);
+        FutureTask<Integer> exit =
+                new FutureTask<>(() -> running.run("backup", "run", repository, "--interval", "30m"));
+        Thread run = Thread.ofPlatform().daemon().start(exit);
+        try {
+            for (int tries = 0; progress().archive() == null; tries++) {
+                assertThat(tries).as(running.err()).isLessThan(6_000);
+                Thread.sleep(20);
+            }
+            writes.run();
+        } finally {
+            run.interrupt();
+        }
+        assertThat(exit.get()).as(running.err()).isEqualTo(ExitCode.OK);
+        assertThat(running.err()).contains("are archived.");
+    }
+
+    @Test
+    void aStoppedRunHasTheLastWritesAndLogSaysWhatItLeavesOut() throws Exception {
+        archive(() -> {
+            for (int i = 0; i < 25; i++) {
+                put("orders/" + i);
+            }
+            client.delete("orders/1".getBytes(UTF_8));
+            client.deletePrefix("orders/".getBytes(UTF_8));
+        });
+
+        assertThat(output("log", "--around", "5 minutes ago").lines())
+                .hasSize(21)
+                .last()
+                .asString()
+                .contains("deleteRange");
+        assertThat(shell.err())
+                .containsPattern("--around '5 minutes ago' is 2\\S+Z\\.")
+                .contains("The list is cut", "leaves out 1 delete of single keys", "--from 2", "--deletes");
+        assertThat(output("log", "--around", "now", "--deletes").lines()).hasSize(2);
+        assertThat(shell.err()).doesNotContain("is cut");
+        assertThat(output("log", "--expiries")).isEmpty();
+    }
+
+    @Test
+    void expiriesAreNotListedAsDeletes() throws Exception {
+        archive(() -> {
+            byte[] key = "session".getBytes(UTF_8);
+            client.put(key, key, PutOptions.defaults().withTtl(Duration.ofMillis(1)));
+            while (client.get(key) != null) {
+                Thread.onSpinWait();
+            }
+            put("session"); // This write logs the expiry, unless the server has done so.
+            client.delete("first".getBytes(UTF_8));
+        });
+        assertThat(output("log", "--deletes").lines())
+                .singleElement()
+                .asString()
+                .endsWith("delete       first");
+        assertThat(output("log", "--expiries").lines())
+                .singleElement()
+                .asString()
+                .endsWith("expire       session");
+        assertThat(output("log", "--deletes", "--expiries").lines()).hasSize(2);
     }
 
     @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.format.BackupException;
+import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.cli.Console;
@@ -107,6 +108,13 @@ class RepositoryOptionsTest {
         "s3:/bucket/kv, , must be a directory or s3://",
         "s3:bucket, , must be a directory or s3://",
         "gs://bucket/kv, , must be a directory or s3://",
+        "host:/srv/kv, , write ./NAME",
+        "backup@10.0.0.1:/srv/kv, , write ./NAME",
+        "id:hidden@host:kv, , write ./NAME",
+        "[::1]:/srv/kv, , write ./NAME",
+        "b2:bucket/kv, , write ./NAME",
+        ":sftp:kv, , write ./NAME",
+        "nas:, , write ./NAME",
         "s3://, http://127.0.0.1:1, valid bucket name",
         "s3://id:hidden@bucket/kv, http://127.0.0.1:1, valid bucket name",
         "s3://bucket/a//b, http://127.0.0.1:1, two slashes in a row",
@@ -123,6 +131,15 @@ class RepositoryOptionsTest {
                 .isInstanceOf(Usage.class)
                 .hasMessageContaining(message)
                 .hasMessageNotContaining("hidden");
+    }
+
+    @Test
+    void aColonAfterASlashBelongsToADirectory() throws IOException {
+        for (String given : List.of("./name:x", "backups/10:00", "/mnt/a:b")) {
+            try (Repository repository = parse(given).repository(console, system)) {
+                assertThat(repository).isInstanceOf(DirectoryRepository.class);
+            }
+        }
     }
 
     @Test
