@@ -74,6 +74,15 @@ public final class WriteBatch {
         return change("put", part.key(), json -> EntryJson.writePart(json, part));
     }
 
+    /**
+     * Adds those items of a part that a collection lacks, and puts elements before those of a list. The part's time to
+     * live is set only if the key does not exist. Part 0 of a hash fails with the code {@code invalid-argument} if a
+     * field has another value. Servers before version 0.4.0 refuse the batch.
+     */
+    public WriteBatch merge(CollectionPart part) {
+        return change("merge", part.key(), json -> EntryJson.writePart(json, part));
+    }
+
     /** Deletes a key. It need not exist. */
     public WriteBatch delete(byte[] key) {
         return change("delete", key, json -> {});

@@ -64,6 +64,13 @@ class WriteBatchTest {
         }
 
         @Override
+        public void mergePart(
+                byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+            add("mergePart", key, type, part, String.valueOf(timeToLive));
+            items.forEach(item -> add("item", item.toArray()));
+        }
+
+        @Override
         public void increment(byte[] key, long by) {
             add("increment", key, by);
         }
@@ -98,6 +105,14 @@ class WriteBatchTest {
                         .json(),
                 received);
         assertThat(received.calls).containsExactly("putPart fe stream 3 PT2S", "item 61", "item  ff00 220162");
+    }
+
+    @Test
+    void theServerReadsAMerge() {
+        CollectionPart part = new CollectionPart(bytes("k"), "set", 0, List.of(List.of(bytes("a"))), null);
+        Received received = new Received();
+        BatchJson.parse(new WriteBatch().merge(part).json(), received);
+        assertThat(received.calls).containsExactly("mergePart 6b set 0 null", "item 61");
     }
 
     @Test

@@ -38,7 +38,7 @@ public final class BatchJson {
         /** Sets the value of a key that ends after a time. */
         void put(byte[] key, byte[] value, Duration timeToLive);
 
-        /** Announces a string of an item that {@link #putPart} will receive. */
+        /** Announces a string of an item that {@link #putPart} or {@link #mergePart} will receive. */
         default void itemString(int bytes) {}
 
         /**
@@ -47,6 +47,14 @@ public final class BatchJson {
          * @param part 0 replaces the key, and later parts add to it
          */
         void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive);
+
+        /**
+         * Adds those items of a part that a collection lacks.
+         *
+         * @param part 0 fails if a field of a hash has another value
+         * @param timeToLive for a key that does not exist
+         */
+        void mergePart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive);
 
         /** Adds a number to a counter. */
         void increment(byte[] key, long by);
@@ -184,6 +192,16 @@ public final class BatchJson {
                 } else {
                     sink.put(required(Member.KEY, name), required(Member.VALUE, name), timeToLive);
                 }
+            }
+            case "merge" -> {
+                members(name, Member.KEY, Member.TTL, Member.TYPE, Member.PART, Member.ITEMS);
+                expect(members.containsKey(Member.ITEMS), "There is no \"items\" in merge.");
+                sink.mergePart(
+                        required(Member.KEY, name),
+                        valid((String) members.get(Member.TYPE), "There is no \"type\" in merge."),
+                        (Long) members.getOrDefault(Member.PART, 0L),
+                        items,
+                        (Duration) members.get(Member.TTL));
             }
             case "increment" -> {
                 members(name, Member.KEY, Member.BY);

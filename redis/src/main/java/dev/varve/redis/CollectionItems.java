@@ -59,10 +59,7 @@ public enum CollectionItems implements Items {
     @Override
     public void add(Rows rows, List<List<byte[]>> items) {
         for (List<byte[]> item : items) {
-            if (item.size() != length) {
-                throw new CommandException("ERR an item of a " + rows.type().text() + " is " + form
-                        + ", but this one has " + item.size() + " strings");
-            }
+            check(rows, item);
             byte[] first = item.getFirst();
             switch (this) {
                 case HASH -> new Hash(rows).put(first, item.getLast());
@@ -70,6 +67,14 @@ public enum CollectionItems implements Items {
                 case LIST -> new ElementList(rows).push(End.LAST, first);
                 case SORTED_SET -> put(new SortedSet(rows), first, Doubles.parse(item.getLast()));
             }
+        }
+    }
+
+    /** @throws CommandException if an item has too few or too many strings */
+    void check(Rows rows, List<byte[]> item) {
+        if (item.size() != length) {
+            throw new CommandException("ERR an item of a " + rows.type().text() + " is " + form + ", but this one has "
+                    + item.size() + " strings");
         }
     }
 

@@ -13,7 +13,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
     /** The first byte of an encoded {@link RedisCall}. */
     static final byte CALL = 1;
 
-    /** The first byte of encoded {@link PutItems}. */
+    /** The first byte of encoded {@link PutItems} and {@link MergeItems}. */
     static final byte PUT_ITEMS = 3;
 
     private volatile Audience audience = Audience.NOBODY;
@@ -34,7 +34,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
             byte tag = in.get();
             return switch (tag) {
                 case CALL -> RedisCall.decode(in, this);
-                case PUT_ITEMS -> PutItems.decode(in);
+                case PUT_ITEMS -> MergeItems.decode(in);
                 default -> throw new IllegalArgumentException("unknown kind of encoded operation: " + tag);
             };
         } catch (BufferUnderflowException | CommandException e) {

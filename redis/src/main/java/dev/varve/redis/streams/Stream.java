@@ -133,6 +133,18 @@ public final class Stream {
         save();
     }
 
+    /** Adds an entry with any id above {@code 0-0} that the stream does not have. */
+    public void insert(StreamId id, byte[] value) {
+        rows.add(suffix(id), value);
+        first = length == 0 ? id : first.atMost(id);
+        top = top.atLeast(id);
+        lastId = lastId.atLeast(id);
+        blockEnd = StreamId.MIN;
+        length++;
+        entriesAdded++;
+        save();
+    }
+
     /** Sets the counters. The last id must be at least {@link #top}. */
     public void setIds(StreamId lastId, StreamId maxDeletedId, long entriesAdded) {
         this.lastId = lastId;

@@ -8,6 +8,7 @@ import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.redis.MergeItems;
 import dev.varve.redis.PutItems;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
@@ -178,6 +179,25 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     @Override
     public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        addPart(key, items);
+        write.add(new PutItems(key, typeOf(type), part == 0, micros(timeToLive), items));
+    }
+
+    @Override
+    public void mergePart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        addPart(key, items);
+        write.add(new MergeItems(key, typeOf(type), part == 0, micros(timeToLive), items));
+    }
+
+    private static KeyType typeOf(String text) {
+        return KeyType.valueOf(text.toUpperCase(Locale.ROOT));
+    }
+
+    private static long micros(@Nullable Duration timeToLive) {
+        return timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
+    }
+
+    private void addPart(byte[] key, List<List<byte[]>> items) {
         itemCount += items.size();
         if (itemCount > ITEMS_MAX) {
             throw Limits.tooManyEntries("The batch has more than " + ITEMS_MAX + " items of collections.", "");
@@ -185,8 +205,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         add(key, 0, COLLECTION_BYTES);
         items.forEach(_ -> count(0, ENTRY_BYTES));
         operations.set(write.size());
-        long micros = timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
-        write.add(new PutItems(key, KeyType.valueOf(type.toUpperCase(Locale.ROOT)), part == 0, micros, items));
     }
 
     @Override
