@@ -36,7 +36,7 @@ public final class RestoredKeys implements Closeable {
     private final byte[] start;
     private final byte[] end;
     private final long revision;
-    private final RangeReader keys;
+    private RangeReader keys;
 
     /** The newest state is that of the moment, since nothing is written any more. */
     private final StoredKeys stored;
@@ -108,6 +108,13 @@ public final class RestoredKeys implements Closeable {
             }
         }
         return null;
+    }
+
+    /** Starts again before the first key. */
+    public void rewind() throws IOException {
+        RangeReader former = keys;
+        keys = state.range(start, end, true, revision);
+        former.close();
     }
 
     private static RestoredKey key(RangeItem item, long deadlineMicros) {

@@ -2,16 +2,20 @@ package dev.varve.cli.backup;
 
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.restore.RestoredKey;
-import dev.varve.backup.restore.RestoredKeys;
 import dev.varve.client.CollectionPart;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.ItemReader;
+import dev.varve.redis.MergeReader;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,8 +35,11 @@ final class CollectionReturn {
     /** The revision that the key must have for the next part; null if it must be absent. */
     private @Nullable String revision;
 
-    CollectionReturn(RestoredKeys restored, RestoredKey key) {
-        Rows rows = restored.rows(key);
+    /** The items of the current part that {@link #nextItem} has not returned. */
+    private final Deque<List<byte[]>> ahead = new ArrayDeque<>();
+
+    CollectionReturn(LostKeys lost, RestoredKey key) {
+        Rows rows = lost.rows(key);
         this.key = key.key();
         this.type = rows.type().text();
         this.items = new ItemReader(key.key(), rows);
@@ -46,6 +53,32 @@ final class CollectionReturn {
             digest.add(items.next());
         }
         return digest.text();
+    }
+
+    /**
+     * Passes over the items that the live key has. Returns false unless these are the first items of this collection,
+     * as an interrupted {@link #send} leaves them. The next {@code send} then adds the others.
+     */
+    boolean skipPresent(LiveKeys live) throws IOException {
+        boolean[] begins = {true};
+        LiveKeys.Present present = live.read(key, part -> {
+            begins[0] &= part.type().equals(type);
+            for (List<byte[]> item : part.items()) {
+                if (begins[0] && !(type.equals(KeyType.STREAM.text()) && MergeReader.endsStream(item))) {
+                    begins[0] = Arrays.deepEquals(item.toArray(), nextItem().toArray());
+                }
+            }
+        });
+        parts = 1;
+        return begins[0] && present != null && present.digest() != null && (!ahead.isEmpty() || items.hasNext());
+    }
+
+    /** Returns an empty item after the last one. */
+    private List<byte[]> nextItem() {
+        if (ahead.isEmpty() && items.hasNext()) {
+            ahead.addAll(items.next());
+        }
+        return ahead.isEmpty() ? List.of() : ahead.remove();
     }
 
     /** Returns a small collection as one part. */
@@ -65,6 +98,9 @@ final class CollectionReturn {
      */
     void send(VarveClient client, @Nullable String present, Supplier<@Nullable Duration> ttl) throws IOException {
         revision = present;
+        if (!ahead.isEmpty()) {
+            send(client, List.copyOf(ahead), ttl);
+        }
         while (items.hasNext()) {
             Pause.checkInterrupt();
             send(client, items.next(), ttl);

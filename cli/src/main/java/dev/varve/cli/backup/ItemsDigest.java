@@ -54,6 +54,11 @@ final class ItemsDigest {
         sha.update(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
     }
 
+    /** Returns whether a text is the {@link #text} of a collection of this type. */
+    static boolean isOfType(String text, String type) {
+        return text.startsWith(type + " ");
+    }
+
     /** Returns a text that is equal for equal collections. */
     String text() {
         return type + " " + HexFormat.of().formatHex(sum);

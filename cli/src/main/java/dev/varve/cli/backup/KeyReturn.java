@@ -1,31 +1,24 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.RestoredKey;
-import dev.varve.backup.restore.RestoredKeys;
-import dev.varve.client.CollectionPart;
+import dev.varve.cli.backup.LiveKeys.Present;
 import dev.varve.client.ConditionFailedException;
 import dev.varve.client.Entry;
-import dev.varve.client.InterruptedAnswerException;
 import dev.varve.client.Keys;
-import dev.varve.client.Listed;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
-import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
-import dev.varve.commands.collections.Head;
 import dev.varve.protocol.ErrorCode;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,18 +26,9 @@ import org.jspecify.annotations.Nullable;
  * the same range of the cluster, and then writes. So its memory is bounded, and no range is open during a write.
  *
  * <p>Each put has a condition, so a key that a client writes meanwhile stays. Nothing is deleted. A large collection
- * is put back in parts ({@link CollectionReturn}).
+ * is put back in parts ({@link CollectionReturn}). In a merge, collections are left to {@link KeyMerge}.
  */
 final class KeyReturn {
-
-    private static final int CHUNK_KEYS = 1_000;
-    private static final int CHUNK_BYTES = 1 << 20;
-
-    /** How often in a row a range may break off without bringing a key. */
-    private static final int BREAKS_MAX = 3;
-
-    /** What a row adds to a write, besides its collection's key and its own bytes. */
-    private static final int ROW_BYTES = 64;
 
     private static final int TOO_LARGE = 413;
     private static final int URI_TOO_LONG = 414;
@@ -53,6 +37,12 @@ final class KeyReturn {
     enum Outcome {
         /** The cluster lacked the key. */
         MISSING,
+        /** The cluster had a collection that lacked lost members, and has got them. */
+        MERGED,
+        /** The cluster has a key that lacks members of the lost collection. */
+        LACKING,
+        /** The cluster has a key with which the lost collection cannot be merged. */
+        CLASHING,
         /** The cluster had another value. */
         DIFFERENT,
         /** The cluster has the same value. */
@@ -61,18 +51,45 @@ final class KeyReturn {
         NEW,
         /** The key is left out because of its deadline. */
         EXPIRED,
+        /** An earlier command of the same merge has handled the key. */
+        EARLIER,
         /** A client wrote the key after the comparison. */
         CHANGED,
         /** The key or its value exceeds a limit of the cluster. */
-        REFUSED
+        REFUSED;
+
+        String text() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+
+        /** Returns whether lost data stay lost, although the command should bring them back. */
+        boolean isFailure() {
+            return this == LACKING || this == CLASHING || this == REFUSED;
+        }
+    }
+
+    /** What happens to a key of the cluster that differs from the restored one. */
+    enum Mode {
+        KEEP,
+        OVERWRITE,
+        MERGE
     }
 
     /**
-     * @param prefix empty for all keys
-     * @param overwrite true to replace keys that have another value
+     * @param prefix that of the keys in the cluster; empty for all keys
+     * @param beside true if the keys had another prefix, so that no client uses these
      * @param write false to compare only
      */
-    record Rules(byte[] prefix, boolean overwrite, boolean write) {}
+    record Rules(byte[] prefix, Mode mode, boolean beside, boolean write) {
+
+        boolean overwrite() {
+            return mode == Mode.OVERWRITE;
+        }
+
+        boolean merge() {
+            return mode == Mode.MERGE;
+        }
+    }
 
     /** Receives the outcome of each key, once. */
     @FunctionalInterface
@@ -83,29 +100,10 @@ final class KeyReturn {
     /** @param revision the revision that the key must still have; null if it must be absent */
     private record Put(RestoredKey key, @Nullable String revision) {}
 
-    /**
-     * A key of the cluster.
-     *
-     * @param value empty for a collection, and in a range of only keys
-     * @param digest that of a collection's items; otherwise null
-     */
-    private record Present(
-            byte[] key, byte[] value, @Nullable String digest) {
-
-        /** A short text that differs between contents. */
-        String checksum() {
-            if (digest != null) {
-                return digest;
-            }
-            CRC32C crc = new CRC32C();
-            crc.update(value);
-            return Long.toString(crc.getValue());
-        }
-    }
-
     private final VarveClient client;
     private final Rules rules;
-    private final RestoredKeys restored;
+    private final LostKeys lost;
+    private final LiveKeys live;
     private final Listener listener;
     private final ProgressListener progress;
 
@@ -114,10 +112,11 @@ final class KeyReturn {
 
     private int incomplete;
 
-    KeyReturn(VarveClient client, Rules rules, RestoredKeys restored, Listener listener, ProgressListener progress) {
+    KeyReturn(VarveClient client, Rules rules, LostKeys lost, Listener listener, ProgressListener progress) {
         this.client = client;
         this.rules = rules;
-        this.restored = restored;
+        this.lost = lost;
+        this.live = new LiveKeys(client);
         this.listener = listener;
         this.progress = progress;
     }
@@ -126,140 +125,75 @@ final class KeyReturn {
     static void checkAccess(VarveClient client, Rules rules) {
         var _ = client.list(RangeQuery.prefix(rules.prefix()).withKeysOnly().withLimit(1));
         if (rules.write()) {
-            var _ = revision(client, rules.prefix().length == 0 ? RangeQuery.first() : rules.prefix());
+            var _ = new LiveKeys(client).revision(rules.prefix().length == 0 ? RangeQuery.first() : rules.prefix());
         }
     }
 
     void run() throws IOException {
-        for (List<RestoredKey> chunk = nextChunk(); !chunk.isEmpty(); chunk = nextChunk()) {
+        for (List<RestoredKey> chunk = lost.nextChunk(_ -> true); !chunk.isEmpty(); chunk = lost.nextChunk(_ -> true)) {
             byte[] last = chunk.getLast().key();
             byte[] first = rules.prefix().length == 0 ? RangeQuery.first() : rules.prefix();
             Map<byte[], RestoredKey> missing = new TreeMap<>(Arrays::compareUnsigned);
             chunk.forEach(key -> missing.put(key.key(), key));
             List<Differing> differing = new ArrayList<>();
-            read(
-                    RangeQuery.between(first, last),
+            live.read(
+                    RangeQuery.between(first, last).withAfter(position),
                     last,
                     entry -> compare(entry, missing.remove(entry.key()), differing));
             position = last;
 
             List<Put> puts = new ArrayList<>();
+            missing.values().removeIf(this::isMerged);
             for (RestoredKey key : missing.values()) {
-                if (isExpired(key) || !rules.write()) {
-                    listener.found(key.key(), isExpired(key) ? Outcome.EXPIRED : Outcome.MISSING);
+                if (lost.isExpired(key) || !rules.write()) {
+                    listener.found(key.key(), lost.isExpired(key) ? Outcome.EXPIRED : Outcome.MISSING);
                 } else {
                     puts.add(new Put(key, null));
                 }
             }
             for (Differing each : differing) {
-                addReplacement(each, puts);
+                if (rules.overwrite()) {
+                    addReplacement(each, puts);
+                } else if (!rules.beside() || !complete(each.key())) {
+                    reportKept(each.key(), Outcome.DIFFERENT);
+                }
             }
             write(puts);
-            progress.advance(chunk.size());
+            progress.advance(chunk.stream().filter(key -> !isMerged(key)).count());
         }
-        read(RangeQuery.prefix(rules.prefix()).withKeysOnly(), null, entry -> listener.found(entry.key(), Outcome.NEW));
+        live.read(RangeQuery.prefix(rules.prefix()).withKeysOnly().withAfter(position), null, this::reportNew);
     }
 
-    private List<RestoredKey> nextChunk() throws IOException {
-        Pause.checkInterrupt();
-        List<RestoredKey> chunk = new ArrayList<>();
-        long bytes = 0;
-        while (chunk.size() < CHUNK_KEYS && bytes < CHUNK_BYTES) {
-            RestoredKey key = restored.next();
-            if (key == null) {
-                break;
-            }
-            chunk.add(key);
-            bytes += size(key);
-        }
-        return chunk;
+    private boolean isMerged(RestoredKey key) {
+        return rules.merge() && key.head() != null;
     }
 
-    private static long size(RestoredKey key) {
-        Head head = key.head();
-        long rowsBytes = head == null ? 0 : head.sizeBytes() + head.count() * (key.key().length + ROW_BYTES);
-        return rowsBytes + key.key().length + key.value().length;
-    }
-
-    @FunctionalInterface
-    private interface Visitor {
-        void visit(Present key) throws IOException;
-    }
-
-    /** Reads the cluster's keys after the position, up to a last one. Continues a range that breaks off. */
-    private void read(RangeQuery range, byte @Nullable [] last, Visitor visitor) throws IOException {
-        for (int breaks = 1; ; breaks++) {
-            try (PresentKeys keys = new PresentKeys(range.withAfter(position))) {
-                for (Present entry = keys.next(); entry != null; entry = keys.next()) {
-                    if (last != null && Arrays.compareUnsigned(entry.key(), last) > 0) {
-                        break; // The client takes an end of many 0xFF bytes for no end.
-                    }
-                    Pause.checkInterrupt();
-                    visitor.visit(entry);
-                    position = entry.key();
-                    breaks = 1;
-                }
-                return;
-            } catch (InterruptedAnswerException e) {
-                if (breaks == BREAKS_MAX) {
-                    throw e;
-                }
-            }
+    private void reportNew(Present present) throws IOException {
+        if (!rules.merge() || !MergeJournal.isJournal(present.key())) {
+            listener.found(present.key(), Outcome.NEW);
         }
     }
 
-    /** Reads a range of the cluster, and joins the parts of each collection. */
-    private final class PresentKeys implements AutoCloseable {
-
-        private final RangeReader reader;
-
-        /** What follows the last collection, if that was read already. */
-        private @Nullable Listed ahead;
-
-        private boolean ended;
-
-        PresentKeys(RangeQuery range) {
-            this.reader = range.keysOnly() ? client.entriesWithTypes(range) : client.entriesWithItems(range);
-        }
-
-        @Nullable
-        Present next() throws IOException {
-            Listed first = ahead != null || ended ? ahead : reader.nextListed();
-            ahead = null;
-            if (!(first instanceof CollectionPart start)) {
-                return first == null
-                        ? null
-                        : new Present(first.key(), first instanceof Entry entry ? entry.value() : new byte[0], null);
-            }
-            ItemsDigest digest = new ItemsDigest(start.type());
-            digest.add(start.items());
-            for (ahead = reader.nextListed();
-                    ahead instanceof CollectionPart part && part.part() > 0;
-                    ahead = reader.nextListed()) {
-                Pause.checkInterrupt();
-                digest.add(part.items());
-            }
-            ended = ahead == null;
-            return new Present(start.key(), new byte[0], digest.text());
-        }
-
-        @Override
-        public void close() {
-            reader.close();
-        }
+    /** Reports a key that stays as it is. A collection that lacks lost members gets an outcome of its own. */
+    private void reportKept(RestoredKey key, Outcome otherwise) throws IOException {
+        boolean lacks =
+                key.head() != null && MemberComparison.of(live, lost, key).lacks();
+        listener.found(key.key(), lacks ? Outcome.LACKING : otherwise);
     }
 
-    /** A key to replace, with a checksum of the cluster's value. The values of a chunk could fill the heap. */
+    /** A key that differs, with a checksum of the cluster's value. The values of a chunk could fill the heap. */
     private record Differing(RestoredKey key, String checksum, boolean isCollection) {}
 
     private void compare(Present present, @Nullable RestoredKey key, List<Differing> differing) throws IOException {
         if (key == null) {
-            listener.found(present.key(), Outcome.NEW);
+            reportNew(present);
+        } else if (isMerged(key)) {
+            return;
         } else if (isSame(present, key)) {
             listener.found(key.key(), Outcome.SAME);
-        } else if (isExpired(key)) {
+        } else if (lost.isExpired(key)) {
             listener.found(key.key(), Outcome.EXPIRED);
-        } else if (rules.write() && rules.overwrite()) {
+        } else if (rules.overwrite() ? rules.write() : key.head() != null) {
             differing.add(new Differing(key, present.checksum(), present.digest() != null));
         } else {
             listener.found(key.key(), Outcome.DIFFERENT);
@@ -270,7 +204,27 @@ final class KeyReturn {
         if (present.digest() == null || key.head() == null) {
             return present.digest() == null && key.head() == null && Arrays.equals(present.value(), key.value());
         }
-        return present.digest().equals(new CollectionReturn(restored, key).digest());
+        return present.digest().equals(new CollectionReturn(lost, key).digest());
+    }
+
+    /** Adds the rest to a collection of which an earlier command has written the first parts. False for other keys. */
+    private boolean complete(RestoredKey key) throws IOException {
+        String revision = rules.write() ? live.revision(key.key()) : null; // Read first, so it is never too new.
+        CollectionReturn collection = new CollectionReturn(lost, key);
+        if (!collection.skipPresent(live)) {
+            return false;
+        }
+        try {
+            if (rules.write()) {
+                collection.send(client, revision, () -> lost.ttl(key));
+            }
+            listener.found(key.key(), Outcome.MISSING);
+        } catch (ConditionFailedException e) {
+            reportKept(key, Outcome.CHANGED);
+        } catch (RefusedException e) {
+            reportRefused(key, e);
+        }
+        return true;
     }
 
     /** A range has no revisions, so this reads the key again. */
@@ -280,7 +234,7 @@ final class KeyReturn {
                 ? revisionOfCollection(key, differing.checksum())
                 : revisionOfString(key, differing.checksum());
         if (revision == null) {
-            listener.found(key, Outcome.CHANGED);
+            reportKept(differing.key(), Outcome.CHANGED);
         } else {
             puts.add(new Put(differing.key(), revision));
         }
@@ -304,38 +258,29 @@ final class KeyReturn {
 
     /** Returns null if the key no longer has this checksum. The revision is read first, so it is never too new. */
     private @Nullable String revisionOfCollection(byte[] key, String checksum) throws IOException {
-        String revision = revision(client, key);
-        try (PresentKeys keys = new PresentKeys(RangeQuery.between(key, key))) {
-            Present present = keys.next();
-            return present != null && present.checksum().equals(checksum) ? revision : null;
+        String revision = live.revision(key);
+        Present present = live.read(key, _ -> {});
+        return present != null && present.checksum().equals(checksum) ? revision : null;
+    }
+
+    /** Returns whether a smaller write may succeed. */
+    static boolean exceedsLimit(RefusedException refusal) {
+        return refusal.status() == TOO_LARGE || refusal.status() == URI_TOO_LONG;
+    }
+
+    /** Reports a key that exceeds a limit, and throws any other refusal. */
+    private void reportRefused(RestoredKey key, RefusedException refusal) throws IOException {
+        if (!exceedsLimit(refusal)) {
+            throw refusal;
         }
-    }
-
-    /** Returns the revision of a key of any type, or null if it is absent. Needs the right to write the key. */
-    private static @Nullable String revision(VarveClient client, byte[] key) {
-        try {
-            client.write(new WriteBatch().ifAbsent(key).ifPresent(key).put(key, new byte[0]));
-        } catch (ConditionFailedException expected) {
-            return expected.revision(); // The two conditions contradict each other, and rights are checked before them.
-        }
-        throw new IllegalStateException("the key " + Keys.show(key) + " is both absent and present");
-    }
-
-    private boolean isExpired(RestoredKey key) {
-        Duration left = restored.timeLeft(key);
-        return left != null && !left.isPositive();
-    }
-
-    /** The time to live of a key that had time left when it was compared. */
-    private @Nullable Duration ttl(RestoredKey key) {
-        Duration left = restored.timeLeft(key);
-        return left == null ? null : Duration.ofMillis(Math.max(1, left.toMillis()));
+        progress.note("The key " + Keys.show(key.key()) + " is refused: " + refusal.getMessage());
+        listener.found(key.key(), Outcome.REFUSED);
     }
 
     private void write(List<Put> all) throws IOException {
         List<Put> small = new ArrayList<>();
         for (Put put : all) {
-            if (size(put.key()) < CHUNK_BYTES) {
+            if (LostKeys.isSmall(put.key())) {
                 small.add(put);
             } else {
                 writeTogether(List.of(put));
@@ -357,16 +302,12 @@ final class KeyReturn {
             }
             return;
         } catch (ConditionFailedException e) {
-            listener.found(
-                    rest.remove(puts.size() == 1 ? 0 : e.condition()).key().key(), Outcome.CHANGED);
+            reportKept(rest.remove(puts.size() == 1 ? 0 : e.condition()).key(), Outcome.CHANGED);
         } catch (RefusedException e) {
-            if (e.status() != TOO_LARGE && e.status() != URI_TOO_LONG) {
-                throw e;
-            }
             if (puts.size() == 1) {
-                byte[] key = rest.removeFirst().key().key();
-                progress.note("The key " + Keys.show(key) + " is refused: " + e.getMessage());
-                listener.found(key, Outcome.REFUSED);
+                reportRefused(rest.removeFirst().key(), e);
+            } else if (!exceedsLimit(e)) {
+                throw e;
             }
         }
         writeTogether(rest.subList(0, rest.size() / 2));
@@ -380,7 +321,7 @@ final class KeyReturn {
         }
         if (puts.size() == 1) { // A single value may be larger than any batch, and is sent without base64.
             Put put = puts.getFirst();
-            PutOptions options = new PutOptions(ttl(put.key()), put.revision(), put.revision() == null);
+            PutOptions options = new PutOptions(lost.ttl(put.key()), put.revision(), put.revision() == null);
             client.put(put.key().key(), put.key().value(), options);
             return;
         }
@@ -390,24 +331,26 @@ final class KeyReturn {
             String revision = put.revision();
             var _ = revision == null ? batch.ifAbsent(key.key()) : batch.ifRevision(key.key(), revision);
             if (key.head() == null) {
-                batch.put(key.key(), key.value(), ttl(key));
+                batch.put(key.key(), key.value(), lost.ttl(key));
             } else {
-                batch.put(new CollectionReturn(restored, key).whole(ttl(key)));
+                batch.put(new CollectionReturn(lost, key).whole(lost.ttl(key)));
             }
         }
         client.write(batch);
     }
 
     private void sendInParts(Put put) throws IOException {
-        CollectionReturn collection = new CollectionReturn(restored, put.key());
+        CollectionReturn collection = new CollectionReturn(lost, put.key());
         try {
-            collection.send(client, put.revision(), () -> ttl(put.key()));
+            collection.send(client, put.revision(), () -> lost.ttl(put.key()));
         } catch (IOException | RuntimeException e) {
             if (collection.hasBegun()) {
                 incomplete++;
+                String remedy = rules.beside() && !rules.overwrite()
+                        ? "Repeat the command."
+                        : "Stop the clients that write it, and repeat the command with --overwrite.";
                 progress.note(
-                        "Only a part of the collection " + Keys.show(put.key().key())
-                                + " is back. Stop the clients that write it, and repeat the command with --overwrite.");
+                        "Only a part of the collection " + Keys.show(put.key().key()) + " is back. " + remedy);
             }
             throw e;
         }

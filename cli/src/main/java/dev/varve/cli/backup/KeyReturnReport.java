@@ -31,6 +31,8 @@ final class KeyReturnReport implements KeyReturn.Listener {
     /** Null unless the output is JSON. */
     private final @Nullable JsonGenerator json;
 
+    private boolean hasKeys;
+
     KeyReturnReport(Console console, OutputFormat format, KeyReturn.Rules rules, boolean list) {
         this.console = console;
         this.rules = rules;
@@ -41,52 +43,74 @@ final class KeyReturnReport implements KeyReturn.Listener {
         if (json != null) {
             json.writeStartObject();
             if (list) {
-                json.writeArrayPropertyStart("keys");
+                beginKeys(json);
             }
         }
+    }
+
+    private void beginKeys(JsonGenerator out) {
+        if (!hasKeys) {
+            hasKeys = true;
+            out.writeArrayPropertyStart("keys");
+        }
+    }
+
+    /** A merge also names keys that only differ: a counter of ids that has begun again endangers the merged data. */
+    private boolean isNamed(Outcome outcome) {
+        return switch (outcome) {
+            case LACKING, CLASHING, REFUSED -> true;
+            case DIFFERENT -> list || rules.merge();
+            case MISSING, MERGED, NEW, EXPIRED, CHANGED -> list;
+            case SAME, EARLIER -> false;
+        };
     }
 
     @Override
     public void found(byte[] key, Outcome outcome) throws IOException {
         counts.merge(outcome, 1L, Long::sum);
-        if (!list || outcome == Outcome.SAME) {
+        if (!isNamed(outcome)) {
             return;
         }
         if (json == null) {
-            console.println(String.format("%-10s %s", name(outcome), Printable.of(key)));
+            console.println(String.format("%-10s %s", outcome.text(), Printable.of(key)));
             return;
         }
+        beginKeys(json);
         json.writeStartObject();
         String text = EntryJson.utf8(key);
         json.writeStringProperty(
                 text == null ? "key64" : "key",
                 text == null ? Base64.getEncoder().encodeToString(key) : text);
-        json.writeStringProperty("state", name(outcome));
+        json.writeStringProperty("state", outcome.text());
         json.writeEndObject();
-    }
-
-    private static String name(Outcome outcome) {
-        return outcome.name().toLowerCase(Locale.ROOT);
     }
 
     long count(Outcome outcome) {
         return counts.getOrDefault(outcome, 0L);
     }
 
+    /** The number of keys whose lost data are not back, or would not be. */
+    long failures() {
+        return counts.keySet().stream()
+                .filter(Outcome::isFailure)
+                .mapToLong(this::count)
+                .sum();
+    }
+
     /** The number of keys that were or would be written. */
     long writes() {
-        return count(Outcome.MISSING) + (rules.overwrite() ? count(Outcome.DIFFERENT) : 0);
+        return count(Outcome.MISSING) + count(Outcome.MERGED) + (rules.overwrite() ? count(Outcome.DIFFERENT) : 0);
     }
 
     /** Prints the counts. */
     void finish(RestoredMoment moment, Instant now) throws IOException {
         if (json != null) {
-            if (list) {
+            if (hasKeys) {
                 json.writeEndArray();
             }
             RestoreReport.write(json, moment);
             for (Outcome outcome : Outcome.values()) {
-                json.writeNumberProperty(name(outcome), count(outcome));
+                json.writeNumberProperty(outcome.text(), count(outcome));
             }
             json.writeNumberProperty("written", rules.write() ? writes() : 0);
             json.writeEndObject();
@@ -102,11 +126,12 @@ final class KeyReturnReport implements KeyReturn.Listener {
         for (Outcome outcome : Outcome.values()) {
             if (ALWAYS.contains(outcome) || count(outcome) > 0) {
                 console.println(String.format(
-                        "%-10s %" + width + "s  %s", name(outcome), number(count(outcome)), fate(outcome)));
+                        "%-10s %" + width + "s  %s", outcome.text(), number(count(outcome)), fate(outcome)));
             }
         }
         if (writes() == 0) {
-            console.println("Nothing was written: no key has to be put back.");
+            console.println(
+                    failures() == 0 ? "Nothing was written: no key has to be put back." : "Nothing was written.");
         } else if (rules.write()) {
             console.println(number(writes()) + (writes() == 1 ? " key was written." : " keys were written."));
         } else {
@@ -122,7 +147,17 @@ final class KeyReturnReport implements KeyReturn.Listener {
         String tense = rules.write() ? "were" : "would be";
         return switch (outcome) {
             case MISSING -> tense + " put back";
-            case DIFFERENT -> rules.overwrite() ? tense + " replaced" : "stay; --overwrite replaces them";
+            case MERGED -> tense + " merged";
+            case LACKING ->
+                "lack lost members; "
+                        + (rules.merge() ? "" : "--merge adds them, ")
+                        + "--as PREFIX restores them beside the live keys";
+            case CLASHING -> "cannot be merged, and stay; --as PREFIX restores them beside the live keys";
+            case DIFFERENT ->
+                rules.overwrite() ? tense + " replaced" : rules.merge() ? "stay" : "stay; --overwrite replaces them";
+            case EARLIER ->
+                "were handled before; to merge them again, delete the key "
+                        + Printable.of(MergeJournal.key(rules.prefix()));
             case SAME, NEW -> "stay";
             case EXPIRED -> "are left out; see --deadlines";
             case CHANGED -> "stay: clients wrote them meanwhile";

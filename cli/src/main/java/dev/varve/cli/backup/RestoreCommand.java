@@ -23,6 +23,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +57,7 @@ public final class RestoreCommand implements Callable<Integer> {
 
     private static final List<String> OF_DATA = List.of("--if-empty", "--drop-users");
     private static final List<String> OF_INTO =
-            List.of("--prefix", "--all", "--overwrite", "--list", "--yes", "--work-dir");
+            List.of("--prefix", "--all", "--overwrite", "--merge", "--as", "--list", "--yes", "--work-dir");
 
     private final Console console;
 
@@ -104,6 +105,16 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Option(names = "--overwrite", description = "With --into: also replace keys that have another value now.")
     private boolean overwrite;
+
+    @Option(names = "--merge", description = "With --into: add lost members to collections that exist again.")
+    private boolean merge;
+
+    @Option(
+            names = "--as",
+            paramLabel = "PREFIX",
+            description = "With --into: restore beside the live keys. PREFIX takes the place of --prefix; with --all"
+                    + " it is put before each key.")
+    private @Nullable String as;
 
     @Option(names = "--list", description = "With --into: print the keys that differ.")
     private boolean list;
@@ -216,34 +227,58 @@ public final class RestoreCommand implements Callable<Integer> {
             throw new Usage("--into needs either --prefix with at least one byte, or --all.");
         }
         byte[] bytes = prefix == null ? new byte[0] : keys.decode(prefix);
+        KeyReturn.Rules rules = rules(bytes);
         try (Repository objects = repository.repository(console, environment);
                 VarveClient client = connect(urls)) {
             OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
-            KeyReturn.Rules rules = new KeyReturn.Rules(bytes, overwrite, yes);
             KeyReturn.checkAccess(client, rules);
+            if (merge && yes) {
+                KeyMerge.checkSupport(client, rules.prefix());
+            }
             String left = yes ? "Some keys may be back. Repeat the command for the others." : "Nothing was written.";
             try (var _ = new Interruptible(console, left);
                     WorkDirectory work = WorkDirectory.create(workParent());
                     RestoredKeys restored = restoreKeys(open, environment, work.path(), options, bytes)) {
+                LostKeys lost = new LostKeys(restored, bytes, rules.prefix());
+                MergeJournal journal = merge
+                        ? MergeJournal.open(client, rules, restored.moment().revisionText(), bytes)
+                        : null;
                 KeyReturnReport report = new KeyReturnReport(console, output.format(), rules, list);
                 int incomplete;
                 // A bar would be drawn between the listed keys.
-                try (TaskProgress progress =
-                        list && console.outTerminal() ? TaskProgress.withoutBar(console) : new TaskProgress(console)) {
+                try (TaskProgress progress = (list || merge) && console.outTerminal()
+                        ? TaskProgress.withoutBar(console)
+                        : new TaskProgress(console)) {
                     progress.begin(yes ? "Putting keys back" : "Comparing", restored.count(), Unit.ITEMS);
-                    KeyReturn keys = new KeyReturn(client, rules, restored, report, progress);
+                    KeyReturn keys = new KeyReturn(client, rules, lost, report, progress);
                     keys.run();
                     incomplete = keys.incomplete();
+                    if (journal != null) {
+                        new KeyMerge(client, rules, lost, journal, report, progress).run();
+                    }
                 }
                 report.finish(restored.moment(), environment.wallClock().instant());
-                if (report.writes() == 0 && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
+                if (report.writes() + report.failures() == 0
+                        && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
                     console.out().flush();
                     console.say("The latest state may already lack the lost keys. Find the delete with 'varve backup"
                             + " log', and give --to before:REVISION.");
                 }
-                return report.count(KeyReturn.Outcome.REFUSED) + incomplete == 0 ? ExitCode.OK : ExitCode.FAILED;
+                return !yes || report.failures() + incomplete == 0 ? ExitCode.OK : ExitCode.FAILED;
             }
         }
+    }
+
+    private KeyReturn.Rules rules(byte[] source) {
+        if (merge && overwrite) {
+            throw new Usage("Give either --merge, which keeps the live members, or --overwrite, which drops them.");
+        }
+        byte[] target = as == null || as.isEmpty() ? source : keys.decode(as);
+        if (as != null && Arrays.equals(target, source)) {
+            throw new Usage("--as needs a prefix that has at least one byte, and differs from --prefix.");
+        }
+        KeyReturn.Mode mode = merge ? KeyReturn.Mode.MERGE : overwrite ? KeyReturn.Mode.OVERWRITE : KeyReturn.Mode.KEEP;
+        return new KeyReturn.Rules(target, mode, as != null, yes);
     }
 
     private RestoredKeys restoreKeys(

@@ -218,9 +218,13 @@ class CollectionsBackupTest {
             Map<String, List<String>> expected = new TreeMap<>(contents);
             expected.putAll(server.contents());
 
-            assertThat(output("restore", repository, "--into", server.url, "--all", "--to", moment, "--yes"))
+            shell.environment.put("TMPDIR", directory.toString());
+            assertThat(shell.run("restore", repository, "--into", server.url, "--all", "--to", moment, "--yes"))
+                    .isEqualTo(ExitCode.FAILED);
+            assertThat(shell.out())
+                    .contains("lacking    large/set\n", "lacking    small/list\n", "lacking    small/set\n")
                     .containsPattern("missing +8 ")
-                    .containsPattern("different +4 ")
+                    .containsPattern("different +1 ")
                     .containsPattern("new +1 ");
             assertThat(server.contents()).isEqualTo(expected);
 
@@ -252,7 +256,8 @@ class CollectionsBackupTest {
                         RestoreOptions.to(Moment.LATEST),
                         bytes("parts"),
                         ProgressListener.NONE)) {
-            CollectionReturn list = new CollectionReturn(keys, Objects.requireNonNull(keys.next()));
+            LostKeys lost = new LostKeys(keys, new byte[0], new byte[0]);
+            CollectionReturn list = new CollectionReturn(lost, Objects.requireNonNull(keys.next()));
             AtomicInteger parts = new AtomicInteger();
             assertThatThrownBy(() -> list.send(server.client, null, () -> {
                         if (parts.incrementAndGet() == 2) {

@@ -233,6 +233,7 @@ class RestoreCommandTest {
                         List.of("--data="), "--data is empty",
                         List.of(data, "--prefix=o/"), "--prefix works only with --into",
                         List.of(into, "--all", "--drop-users"), "--drop-users works only with --data",
+                        List.of(into, "--all", "--merge", "--overwrite"), "Give either --merge",
                         List.of(into, "--prefix="), "either --prefix with at least one byte, or --all",
                         List.of(into, "--all", into.replace("--into", "--url")), "Unknown option",
                         List.of(into.replace("http", "ftp"), "--all"), "--into: ",
@@ -342,8 +343,9 @@ class RestoreCommandTest {
         try (WorkDirectory work = WorkDirectory.create(directory);
                 RestoredKeys keys = RestoredKeys.open(
                         open, environment, work.path(), options, bytes(prefix), ProgressListener.NONE)) {
-            KeyReturn.Rules rules = new KeyReturn.Rules(bytes(prefix), true, true);
-            new KeyReturn(server.client(), rules, keys, listener, ProgressListener.NONE).run();
+            KeyReturn.Rules rules = new KeyReturn.Rules(bytes(prefix), KeyReturn.Mode.OVERWRITE, false, true);
+            LostKeys lost = new LostKeys(keys, rules.prefix(), rules.prefix());
+            new KeyReturn(server.client(), rules, lost, listener, ProgressListener.NONE).run();
         }
     }
 
