@@ -38,39 +38,41 @@ final class PeriodSearch {
     /** The backups that lie on these pieces. */
     private final List<Backup> joined = new ArrayList<>();
 
-    private PeriodSearch(OpenRepository repository, Set<String> without, List<DamagedObjectException> damage) {
+    private final Set<Backup> unplaced = new LinkedHashSet<>();
+
+    /**
+     * @param without objects to ignore
+     * @param damage receives the damaged pieces
+     */
+    PeriodSearch(OpenRepository repository, Set<String> without, List<DamagedObjectException> damage) {
         this.repository = repository;
         this.without = without;
         this.damage = damage;
     }
 
-    /**
-     * Returns the periods, ordered by their end.
-     *
-     * @param without objects to ignore
-     * @param damage receives the damaged pieces
-     */
-    static List<Period> find(
-            OpenRepository repository, List<Backup> backups, Set<String> without, List<DamagedObjectException> damage)
-            throws IOException {
-        PeriodSearch search = new PeriodSearch(repository, without, damage);
+    /** Returns the periods, in any order. Called once. */
+    List<Period> find(List<Backup> backups) throws IOException {
         // After a server was reset to an old copy, a backup can lie on two timelines. It belongs to the newest one that
         // had begun when it was made. Only if there is none does it join a later one.
         Set<Backup> free = new LinkedHashSet<>(backups);
         for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            search.scan(timeline, free);
-            search.periods.forEach(period -> own(period).forEach(free::remove));
+            scan(timeline, free);
+            periods.forEach(period -> own(period).forEach(free::remove));
         }
-        search.periods.replaceAll(period -> withoutOthers(period, free));
-        search.periods.forEach(period -> period.backups().forEach(free::remove));
+        periods.replaceAll(period -> withoutOthers(period, free));
+        periods.forEach(period -> period.backups().forEach(free::remove));
         Map<List<Object>, List<Backup>> sameState = free.stream()
                 .collect(Collectors.groupingBy(
                         backup -> List.of(backup.incarnation(), backup.checkpoint()),
                         LinkedHashMap::new,
                         Collectors.toList()));
-        sameState.values().forEach(same -> search.periods.add(new Period(same, List.of())));
-        search.periods.sort(Comparator.comparing(Period::to).thenComparingLong(Period::lastIndex));
-        return search.periods;
+        sameState.values().forEach(same -> periods.add(new Period(same, List.of())));
+        return periods;
+    }
+
+    /** The backups whose checkpoint is in a piece that could not be read. */
+    List<Backup> unplaced() {
+        return List.copyOf(unplaced);
     }
 
     /** Returns the backups of a period that were made since its timeline began. */
@@ -143,6 +145,7 @@ final class PeriodSearch {
                         && damage.stream().noneMatch(known -> known.object().equals(e.object()))) {
                     damage.add(e);
                 }
+                unplaced.add(backup);
                 if (checkpoint.index() == name.lastIndex()) { // The next piece has the same mark.
                     ahead.addFirst(backup);
                     return;

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -64,8 +65,17 @@ public final class DirectoryRepository implements Repository {
 
     @Override
     public void put(String name, Contents contents) throws IOException {
+        put(name, contents, true);
+    }
+
+    @Override
+    public void putIfAbsent(String name, Contents contents) throws IOException {
+        put(name, contents, false);
+    }
+
+    private void put(String name, Contents contents, boolean replace) throws IOException {
         try {
-            write(name, contents);
+            write(name, contents, replace);
         } catch (IOException e) {
             throw IoErrors.isDiskFull(e)
                     ? new IOException(
@@ -76,7 +86,7 @@ public final class DirectoryRepository implements Repository {
         }
     }
 
-    private void write(String name, Contents contents) throws IOException {
+    private void write(String name, Contents contents, boolean replace) throws IOException {
         Path folder = folderOf(name);
         Path temporary = folder.resolve("." + HexFormat.of().toHexDigits(random.nextLong()) + ".tmp");
         StoreFile file = create(name, folder, temporary);
@@ -87,7 +97,11 @@ public final class DirectoryRepository implements Repository {
                 out.flush();
                 file.sync();
             }
-            files.rename(temporary, root.resolve(name));
+            if (!replace && linkIfAbsent(temporary, root.resolve(name))) {
+                files.delete(temporary);
+            } else {
+                files.rename(temporary, root.resolve(name));
+            }
         } catch (IOException | RuntimeException e) {
             try {
                 files.delete(temporary);
@@ -99,6 +113,15 @@ public final class DirectoryRepository implements Repository {
         files.syncDirectory(folder);
     }
 
+    /** Returns whether the target exists afterwards. It may not, on a file system without hard links. */
+    private boolean linkIfAbsent(Path file, Path target) throws IOException {
+        try {
+            return files.link(file, target) || files.exists(target);
+        } catch (FileAlreadyExistsException e) {
+            return true;
+        }
+    }
+
     private StoreFile create(String name, Path folder, Path temporary) throws IOException {
         if (durable.contains(folder)) {
             try {
@@ -107,12 +130,11 @@ public final class DirectoryRepository implements Repository {
                 durable.clear(); // A prune has removed the folder when it was empty.
             }
         }
-        if (!files.exists(root)) {
-            // Otherwise backups would go to the empty mount point of a disk that was unmounted meanwhile.
-            if (!name.equals(Marker.OBJECT)) {
-                throw new NoSuchFileException(root.toString());
-            }
+        if (name.equals(Marker.OBJECT) || name.startsWith(CREATION_LOCK)) {
             files.createPrivateDirectory(root);
+        } else if (!files.exists(root.resolve(Marker.OBJECT))) {
+            // Otherwise backups would go to the empty mount point of a disk that was unmounted meanwhile.
+            throw new NoSuchFileException(root.resolve(Marker.OBJECT).toString());
         }
         files.createDirectories(folder);
         // A killed command may have made these directories without an fsync.
@@ -162,6 +184,11 @@ public final class DirectoryRepository implements Repository {
             }
         }
         return objects;
+    }
+
+    @Override
+    public boolean isListed(String name) throws IOException {
+        return files.exists(root.resolve(name));
     }
 
     @Override

@@ -2,7 +2,6 @@ package dev.varve.backup.repository;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
@@ -28,11 +27,14 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** A repository whose format and key have been checked. Reads and writes the contents of its objects. Thread-safe. */
 public final class OpenRepository {
+
+    private static final int GET_ATTEMPTS = 3;
 
     private final Repository repository;
     private final String id;
@@ -63,10 +65,8 @@ public final class OpenRepository {
     /** Like {@link #open}, but returns null if there is no repository yet. */
     public static @Nullable OpenRepository find(Repository repository, @Nullable ObjectCipher cipher)
             throws IOException {
-        Marker marker;
-        try (InputStream in = new ObjectInput(Marker.OBJECT, repository.get(Marker.OBJECT))) {
-            marker = Marker.read(in);
-        } catch (NoSuchFileException e) {
+        Marker marker = marker(repository);
+        if (marker == null) {
             if (repository.list(BackupName.FOLDER).stream().anyMatch(o -> BackupName.parse(o.simpleName()) != null)) {
                 throw new BackupException(repository.location() + " has backups, but the object " + Marker.OBJECT
                         + " is missing. Copy it back from another copy of this repository.");
@@ -78,6 +78,35 @@ public final class OpenRepository {
         return open;
     }
 
+    private static @Nullable Marker marker(Repository repository) throws IOException {
+        InputStream stored = get(repository, Marker.OBJECT);
+        if (stored == null) {
+            return null;
+        }
+        try (InputStream in = new ObjectInput(Marker.OBJECT, stored)) {
+            return Marker.read(in);
+        }
+    }
+
+    /** Returns null only if a listing agrees that the object is missing. A cache before a store may be wrong. */
+    private static @Nullable InputStream get(Repository repository, String name) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return repository.get(name);
+            } catch (NoSuchFileException e) {
+                if (!repository.isListed(name)) {
+                    return null;
+                }
+                if (attempt == GET_ATTEMPTS) {
+                    throw new IOException(
+                            "The repository " + repository.location() + " lists the object " + name
+                                    + ", but does not find it. Try again later.",
+                            e);
+                }
+            }
+        }
+    }
+
     /**
      * Checks that a new repository can be made here. Writes nothing.
      *
@@ -86,22 +115,27 @@ public final class OpenRepository {
     public static void requireEmpty(Repository repository) throws IOException {
         List<String> names = new ArrayList<>(repository.folders(""));
         repository.list("").forEach(object -> names.add(object.name()));
-        // File systems and file managers make such entries in an empty directory. A marker is that of a second command.
-        names.removeIf(name -> name.startsWith(".") || name.equals("lost+found"));
-        if (!names.isEmpty() && !names.contains(Marker.OBJECT)) {
-            throw new BackupException(repository.location()
-                    + " is not a repository, and is not empty. Name an empty or new directory or prefix.");
+        // File systems and file managers make such entries in an empty directory. Locks and marks have no contents.
+        names.removeIf(name -> name.startsWith(".")
+                || Set.of("lost+found", Repository.LOCKS, Repository.DAMAGED).contains(name)
+                || name.matches(Repository.CREATION_LOCK + "-[0-9a-f]{16}"));
+        if (names.isEmpty() || names.contains(Marker.OBJECT)) { // A marker is that of a second command.
+            return;
         }
+        throw new BackupException(repository.location()
+                + (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER)
+                                .containsAll(names)
+                        ? " has remains of a repository, but no " + Marker.OBJECT + ". Empty it completely, or name"
+                        : " is not a repository, and is not empty. Name")
+                + " an empty or new directory or prefix.");
     }
 
-    /** Opens a repository, or makes a new one in an empty place. A new one is encrypted if there is a cipher. */
-    public static OpenRepository openOrCreate(
-            Repository repository, @Nullable ObjectCipher cipher, RandomGenerator random) throws IOException {
-        OpenRepository existing = find(repository, cipher);
-        if (existing != null) {
-            return existing;
-        }
-        requireEmpty(repository);
+    /**
+     * Writes the marker, unless there is one, and opens the repository. A new one is encrypted if there is a cipher.
+     * The caller has found the place empty, and keeps other commands out: see {@link Repository#putIfAbsent}.
+     */
+    public static OpenRepository create(Repository repository, @Nullable ObjectCipher cipher, RandomGenerator random)
+            throws IOException {
         String id =
                 HexFormat.of().toHexDigits(random.nextLong()) + HexFormat.of().toHexDigits(random.nextLong());
         ByteArrayOutputStream keyCheck = new ByteArrayOutputStream();
@@ -109,7 +143,7 @@ public final class OpenRepository {
             cipher.encrypt(keyCheck, associatedData(id, Marker.OBJECT)).close();
         }
         Marker marker = new Marker(id, Base64.getEncoder().encodeToString(keyCheck.toByteArray()));
-        repository.put(Marker.OBJECT, out -> encode(Marker.OBJECT, marker::writeTo, out));
+        repository.putIfAbsent(Marker.OBJECT, out -> encode(Marker.OBJECT, marker::writeTo, out));
         return open(repository, cipher);
     }
 
@@ -153,8 +187,27 @@ public final class OpenRepository {
         return cipher != null;
     }
 
-    /** Stores an object: compressed, with checksums, and encrypted if the repository is. */
+    /** True if the place still has this repository. It may have been unmounted, emptied, or created again. */
+    public boolean exists() throws IOException {
+        Marker marker = marker(repository);
+        return marker != null && marker.id().equals(id);
+    }
+
+    /** Throws unless the repository still {@linkplain #exists exists}. */
+    public void requireExists() throws IOException {
+        if (!exists()) {
+            throw new BackupException("The repository in " + repository.location()
+                    + " is gone: its disk was unmounted, or it was emptied. Mount it again, or begin a new one with"
+                    + " 'varve backup create'.");
+        }
+    }
+
+    /**
+     * Stores an object: compressed, with checksums, and encrypted if the repository is. Reads the marker first, since
+     * the object would be lost in an emptied place, and would count as damaged in another repository.
+     */
     public void write(String name, Repository.Contents contents) throws IOException {
+        requireExists();
         repository.put(name, out -> {
             if (cipher == null) {
                 encode(name, contents, out);
@@ -178,10 +231,8 @@ public final class OpenRepository {
      * @throws DamagedObjectException from this method or a read, if the object is missing or damaged
      */
     public InputStream read(String name) throws IOException {
-        InputStream stored;
-        try {
-            stored = repository.get(name);
-        } catch (NoSuchFileException e) {
+        InputStream stored = get(repository, name);
+        if (stored == null) {
             throw DamagedObjectException.missing(name);
         }
         try {
@@ -193,25 +244,13 @@ public final class OpenRepository {
         }
     }
 
-    /** Lists the names of the backups, oldest first. */
+    /** Lists the names of the backups, ordered by the times in them. */
     public List<BackupName> backupNames() throws IOException {
         return repository.list(BackupName.FOLDER).stream()
                 .map(object -> BackupName.parse(object.simpleName()))
                 .filter(Objects::nonNull)
                 .sorted()
                 .toList();
-    }
-
-    /** Returns the newest backup whose description can be read, or null. */
-    public @Nullable Backup newestBackup() throws IOException {
-        for (BackupName name : backupNames().reversed()) {
-            try {
-                return description(name).backup();
-            } catch (DamagedObjectException e) {
-                // Damage must not prevent further backups. 'backup list' and 'backup verify' report it.
-            }
-        }
-        return null;
     }
 
     /** Lists the stored files with their stored sizes in bytes. */

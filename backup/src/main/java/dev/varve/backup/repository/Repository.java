@@ -21,6 +21,9 @@ public interface Repository extends Closeable {
     /** The folder of the locks of running commands. */
     String LOCKS = "locks";
 
+    /** Begins the name of the lock of a command that creates the repository. That lock is in the top folder. */
+    String CREATION_LOCK = "create";
+
     /** The folder of the marks of damaged and missing objects. */
     String DAMAGED = "damaged";
 
@@ -52,6 +55,14 @@ public interface Repository extends Closeable {
     void put(String name, Contents contents) throws IOException;
 
     /**
+     * Like {@link #put}, but leaves an existing object unchanged where the storage can do that. Some stores silently
+     * replace it all the same. So the caller takes a lock first, and reads the object afterwards.
+     */
+    default void putIfAbsent(String name, Contents contents) throws IOException {
+        put(name, contents);
+    }
+
+    /**
      * Opens an object. If a connection breaks, reads throw; they never just end.
      *
      * @throws NoSuchFileException if the object does not exist
@@ -64,6 +75,12 @@ public interface Repository extends Closeable {
      * @param folder without a slash at its end; empty for the top
      */
     List<Listed> list(String folder) throws IOException;
+
+    /** True if a listing shows an object. */
+    default boolean isListed(String name) throws IOException {
+        return list(name.substring(0, Math.max(0, name.lastIndexOf('/')))).stream()
+                .anyMatch(object -> object.name().equals(name));
+    }
 
     /** Lists the simple names of the folders directly in a folder, in any order. Some may be empty. */
     List<String> folders(String folder) throws IOException;

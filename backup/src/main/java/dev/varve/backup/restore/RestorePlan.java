@@ -21,6 +21,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -66,7 +67,7 @@ record RestorePlan(
         return switch (moment) {
             case Moment.Latest _ -> latest(catalog, ends, progress);
             case Moment.AtTime(Instant time)
-            when time.isAfter(last.to().plus(ROUNDING)) -> {
+            when isAfterTheEnd(catalog, time) -> {
                 RestorePlan plan = latest(catalog, ends, progress);
                 progress.note("Warning: the repository ends at " + Times.show(last.to()) + ", before "
                         + Times.show(time) + ". Its last write is restored.");
@@ -76,6 +77,20 @@ record RestorePlan(
             case Moment.AtRevision revision -> atRevision(catalog, revision, progress);
             case Moment.OfBackup(BackupName name) -> ofBackup(catalog, name);
         };
+    }
+
+    /** The last period may be dated too early. An earlier time must not restore it then. */
+    private static boolean isAfterTheEnd(Catalog catalog, Instant time) {
+        Period last = catalog.periods().getLast();
+        Instant lastBackup = Objects.requireNonNull(catalog.lastBackupTime());
+        return time.isAfter(Times.later(last.to(), lastBackup).plus(ROUNDING))
+                && catalog.periods().stream()
+                        .noneMatch(period -> period.incarnation() == last.incarnation() && covers(period, time));
+    }
+
+    private static boolean covers(Period period, Instant time) {
+        return !time.isBefore(period.from().minus(ROUNDING))
+                && !time.isAfter(period.to().plus(ROUNDING));
     }
 
     private static List<PieceName> timelineEnds(OpenRepository repository) throws IOException {
@@ -99,14 +114,12 @@ record RestorePlan(
         String remedy = " The latest moment that can be restored is " + end(period) + ".";
         for (DamagedObjectException damage : catalog.damage()) {
             BackupName name = BackupName.parse(damage.object().replaceFirst(".*/", ""));
-            if (name != null && name.time().isAfter(period.to()) && !covers(period, name)) {
+            if (name != null && mayBeLater(catalog, name, period)) {
                 throw new BackupException(damage.getMessage() + remedy, damage);
             }
         }
         for (PieceName end : ends) {
-            boolean covered =
-                    end.timeline().incarnation() == period.incarnation() && end.lastIndex() <= period.lastIndex();
-            if (end.until().isAfter(period.to()) && !covered) {
+            if (mayBeLater(catalog, end, period)) {
                 throw new BackupException("The repository has writes up to " + Times.show(end.until())
                         + ", but an object before them is missing or damaged, or the backup before them was never"
                         + " finished. 'varve backup verify' names damaged objects." + remedy);
@@ -119,17 +132,43 @@ record RestorePlan(
                 .ifPresent(further -> progress.note("Warning: the newest state ends at revision "
                         + period.lastRevision() + ", but an older one has more writes. The newest may be of a node"
                         + " that lagged, or of an old copy. To restore the other one, give " + end(further) + "."));
+        catalog.periods().stream()
+                .filter(other -> other.incarnation() == period.incarnation())
+                .filter(other -> other.lastRevision() < period.lastRevision())
+                .filter(other -> other.to().isAfter(period.to()))
+                .max(Comparator.comparing(Period::to))
+                .ifPresent(later -> progress.note("Warning: the state with the most writes is restored, but another"
+                        + " one has a later time. A clock was wrong, a node lagged, or the server was reset to an old"
+                        + " copy. To restore the other one, give " + end(later) + "."));
         return new RestorePlan(catalog, period, period.backups().getLast(), period.lastRevision(), Instant.MAX);
     }
 
-    private static boolean covers(Period period, BackupName name) {
-        return name.incarnation() == period.incarnation() && name.revision() == period.lastRevision();
+    private static boolean mayBeLater(Catalog catalog, BackupName name, Period period) {
+        if (name.incarnation() != period.incarnation()) {
+            return replaces(catalog, name.incarnation(), period);
+        }
+        return name.revision() > period.lastRevision()
+                || (name.revision() < period.lastRevision()
+                        && catalog.lineage().time(name).isAfter(period.to()));
+    }
+
+    /** @param end the last piece of a timeline */
+    private static boolean mayBeLater(Catalog catalog, PieceName end, Period period) {
+        long incarnation = end.timeline().incarnation();
+        if (incarnation != period.incarnation()) {
+            return replaces(catalog, incarnation, period) && end.until().isAfter(period.to());
+        }
+        return end.lastIndex() > period.lastIndex()
+                && (end.timeline().equals(period.timeline()) || end.until().isAfter(period.to()));
+    }
+
+    private static boolean replaces(Catalog catalog, long incarnation, Period period) {
+        return catalog.lineage().rank(incarnation) > catalog.lineage().rank(period.incarnation());
     }
 
     private static RestorePlan atTime(Catalog catalog, Instant time) throws IOException {
         List<Period> periods = catalog.periods().stream()
-                .filter(period -> !time.isBefore(period.from().minus(ROUNDING))
-                        && !time.isAfter(period.to().plus(ROUNDING)))
+                .filter(period -> covers(period, time))
                 .toList();
         if (periods.isEmpty()) {
             throw notCovered(

@@ -1,8 +1,9 @@
 package dev.varve.backup.tasks;
 
+import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupFile;
-import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
@@ -13,12 +14,14 @@ import dev.varve.backup.source.HoldEndedException;
 import dev.varve.backup.source.UnavailableException;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes one backup: takes a hold, copies the files that the repository lacks, and writes the description. An
@@ -28,6 +31,8 @@ public final class BackupCreation {
 
     /** How many holds in a row may end before one file is stored. It is less than the four that a node grants. */
     private static final int HOLDS_MAX = 3;
+
+    private static final int ACCEPT_ATTEMPTS = 4;
 
     /**
      * A finished backup.
@@ -95,8 +100,8 @@ public final class BackupCreation {
 
     private Result create() throws IOException {
         OpenRepository existing = destination.find();
-        Backup newest = existing == null ? null : existing.newestBackup();
-        List<BackupName> names = existing == null ? List.of() : existing.backupNames();
+        Lineage lineage = existing == null ? new Lineage(List.of()) : Lineage.read(existing);
+        Backup newest = existing == null ? null : lineage.newestBackup(existing);
         HoldChoice choice = new HoldChoice(sources, newest, context);
         try (Downloads downloads = new Downloads(context, workDirectory)) {
             for (int fruitless = 1; ; fruitless++) {
@@ -106,10 +111,9 @@ public final class BackupCreation {
                 try {
                     Description description = Description.of(
                             hold.state(), hold.files(), address, hold.wallMicros(), hold.clusterMicros());
-                    if (!names.isEmpty()) {
-                        check(names.getLast(), description.backup());
-                    }
-                    return copy(hold, description, downloads);
+                    check(lineage, newest, description.backup());
+                    existing = existing == null ? destination.findOrCreate(context) : existing;
+                    return copy(existing, hold, description, newest, downloads);
                 } catch (UnavailableException e) {
                     choice.giveUp(e);
                 } catch (HoldEndedException e) {
@@ -128,25 +132,27 @@ public final class BackupCreation {
         }
     }
 
-    private void check(BackupName newest, Backup next) throws IOException {
-        destination.checkIncarnation(newest.incarnation(), next.incarnation(), next.address());
-        if (next.time().plus(Duration.ofMinutes(1)).isBefore(newest.time())) {
+    private void check(Lineage lineage, @Nullable Backup newest, Backup next) throws IOException {
+        destination.checkIncarnation(lineage, next.incarnation(), next.address());
+        ClusterLevel.check(next.level(), next.address());
+        if (newest != null && next.time().plus(Duration.ofMinutes(1)).isBefore(newest.time())) {
             context.progress()
-                    .note("The clock of " + next.address() + " shows " + Times.show(next.time())
-                            + ", but the newest backup is of " + Times.show(newest.time())
-                            + ". That one still counts as the latest. Check the clocks.");
+                    .note("The clock of " + next.address() + " shows " + Times.show(next.time()) + ", but the backup "
+                            + newest.name() + " has a later time. Check the clocks. 'varve backup delete' deletes a"
+                            + " backup with a wrong time.");
         }
     }
 
-    private Result copy(Hold hold, Description description, Downloads downloads) throws IOException {
+    /** @param newest the backup that was the newest one when this one began */
+    private Result copy(
+            OpenRepository repository, Hold hold, Description description, @Nullable Backup newest, Downloads downloads)
+            throws IOException {
         Backup backup = description.backup();
-        ClusterLevel.check(backup.level(), backup.address());
-        OpenRepository repository = open();
         onHold.held(backup);
         try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
             Set<String> damaged = DamageRecord.read(repository.objects());
             damaged.removeAll(repaired);
-            List<BackupFile> missing = missing(repository, description, damaged);
+            List<BackupFile> missing = missing(repository, description, newest, damaged);
             long bytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
             context.progress().begin("Copying", bytes, ProgressListener.Unit.BYTES);
             for (BackupFile file : missing) {
@@ -158,16 +164,12 @@ public final class BackupCreation {
                     noteRepair(repository, file.object());
                 }
             }
-            missing = missing(repository, description, Set.of());
-            if (!missing.isEmpty()) {
-                lock.keep(); // If the lock is lost, a prune has deleted the object, and that is the cause to name.
-                throw new IOException("The object " + missing.getFirst().object()
-                        + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
-                        + " of the repository, and repeat the backup.");
-            }
+            requireFiles(repository, description, lock);
             repository.objects().sync(BackupFile.FOLDER);
+            accept(repository, backup);
             lock.keep();
             repository.write(backup.name().object(), description::writeTo);
+            repository.requireExists();
         }
         return new Result(repository, backup, copiedFiles, copiedBytes);
     }
@@ -184,28 +186,71 @@ public final class BackupCreation {
         }
     }
 
-    private OpenRepository open() throws IOException {
-        OpenRepository repository = destination.find();
-        if (repository != null) {
-            return repository;
+    /** Checks the incarnation again, since another one may have been accepted meanwhile. Records a new one. */
+    private void accept(OpenRepository repository, Backup backup) throws IOException {
+        long incarnation = backup.incarnation();
+        for (int attempt = 0; attempt < ACCEPT_ATTEMPTS; attempt++) {
+            Lineage lineage = Lineage.read(repository);
+            destination.checkIncarnation(lineage, incarnation, backup.address());
+            List<String> records = lineage.acceptance(incarnation);
+            if (lineage.followed().orElse(incarnation) == incarnation || records.isEmpty()) {
+                return;
+            }
+            for (String object : records) {
+                repository.objects().put(object, out -> {});
+            }
         }
-        repository = OpenRepository.openOrCreate(
-                destination.repository(),
-                destination.cipher(),
-                context.environment().random());
-        context.progress()
-                .note("Created the repository " + destination.repository().location() + "."
-                        + (repository.isEncrypted()
-                                ? " It is encrypted. Keep a copy of the key elsewhere: a lost key loses all backups."
-                                : ""));
-        return repository;
+        throw new IOException("Another incarnation is being accepted at the same time. Repeat the backup.");
     }
 
-    private static List<BackupFile> missing(OpenRepository repository, Description description, Set<String> damaged)
+    /**
+     * Returns the files to copy. A stale listing may show a file that a prune has deleted. So a listed file counts only
+     * if a backup that still exists needs it, or if it can be opened.
+     */
+    private static List<BackupFile> missing(
+            OpenRepository repository, Description description, @Nullable Backup newest, Set<String> damaged)
             throws IOException {
-        Map<BackupFile, Long> stored = repository.files();
-        return description.files().stream()
-                .filter(file -> !stored.containsKey(file) || damaged.contains(file.object()))
-                .toList();
+        Set<BackupFile> listed = repository.files().keySet();
+        Set<BackupFile> needed = newest == null ? Set.of() : filesOf(repository, newest);
+        List<BackupFile> missing = new ArrayList<>();
+        for (BackupFile file : description.files()) {
+            if (!listed.contains(file)
+                    || damaged.contains(file.object())
+                    || !(needed.contains(file) || canOpen(repository, file))) {
+                missing.add(file);
+            }
+        }
+        return missing;
+    }
+
+    private static Set<BackupFile> filesOf(OpenRepository repository, Backup backup) throws IOException {
+        try {
+            return Set.copyOf(repository.description(backup.name()).files());
+        } catch (DamagedObjectException e) {
+            return Set.of();
+        }
+    }
+
+    private static boolean canOpen(OpenRepository repository, BackupFile file) throws IOException {
+        try (InputStream in = repository.read(file.object())) {
+            var _ = in.read();
+            return true;
+        } catch (DamagedObjectException e) {
+            return false;
+        }
+    }
+
+    private static void requireFiles(OpenRepository repository, Description description, RepositoryLock lock)
+            throws IOException {
+        Set<BackupFile> listed = repository.files().keySet();
+        for (BackupFile file : description.files()) {
+            if (!listed.contains(file) && !canOpen(repository, file)) {
+                lock.keep(); // If the lock is lost, a prune has deleted the object, and that is the cause to name.
+                repository.requireExists();
+                throw new IOException("The object " + file.object()
+                        + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
+                        + " of the repository, and repeat the backup.");
+            }
+        }
     }
 }

@@ -1,10 +1,12 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
@@ -28,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * neither a long backup nor a node that hangs delays the archive.
  *
  * <p>A job that fails is repeated for ever. Only a refusal before the first success ends the run, such as a wrong key,
- * a missing right or another incarnation.
+ * a missing right or another incarnation. If the repository turns to a later incarnation, or another repository takes
+ * its place, the run starts over. So the run of a replaced store ends.
  */
 public final class BackupRun {
 
@@ -37,6 +40,9 @@ public final class BackupRun {
 
     /** The time between checks whether {@code backup verify} has recorded a result. */
     private static final Duration VERIFICATION_CHECKS = Duration.ofMinutes(5);
+
+    /** The time between checks that the repository still has what the status says. */
+    private static final Duration REPOSITORY_CHECKS = Duration.ofSeconds(30);
 
     private static final Duration RETRY_MAX = Duration.ofMinutes(10);
     private static final Duration STOP_WAIT = Duration.ofSeconds(5);
@@ -62,8 +68,17 @@ public final class BackupRun {
      *
      * @param anchored the timeline that was being archived, if a backup lies on it
      * @param growing true if no damage separates the newest period from the end of that timeline
+     * @param backups the names of all backups; null if the repository is gone
      */
-    private record Survey(BackupStatus status, @Nullable BackupName anchored, boolean growing) {}
+    private record Survey(
+            BackupStatus status,
+            @Nullable BackupName anchored,
+            boolean growing,
+            @Nullable List<BackupName> backups) {
+
+        static final Survey GONE =
+                new Survey(new BackupStatus(null, null, null, List.of(), List.of(), 0), null, false, null);
+    }
 
     private final Destination destination;
     private final List<BackupSource> sources;
@@ -73,6 +88,7 @@ public final class BackupRun {
     private final Job archiving;
     private final Job backingUp;
     private final Job pruning;
+    private final Job checking;
     private final Job reporting;
     private final Loop archiveLoop = new Loop("varve-backup-log", this::archive);
     private final Loop reportLoop = new Loop("varve-backup-status", this::report);
@@ -90,10 +106,17 @@ public final class BackupRun {
     private @Nullable Duration gapBackupDue;
     private @Nullable Duration pruneDue;
     private @Nullable Duration retryDue;
-    private @Nullable Duration verificationCheckDue;
     private long archivedIndex;
     private int failures;
-    private boolean surveyDue;
+
+    private volatile @Nullable Duration verificationCheckDue;
+    private volatile boolean surveyDue;
+
+    /** Only {@link #check} uses these: when it is due, and the piece that its next round looks for. */
+    private @Nullable Duration checkDue;
+
+    private @Nullable PieceName expectedPiece;
+    private @Nullable PieceName missingPiece;
 
     private record Opened(OpenRepository repository, LogArchiver archiver) {}
 
@@ -111,6 +134,7 @@ public final class BackupRun {
         this.archiving = new Job("Archiving the log", context);
         this.backingUp = new Job("The backup", context);
         this.pruning = new Job("Pruning", context);
+        this.checking = new Job("Checking the repository", context);
         this.reporting = new Job("Reporting the status", context);
     }
 
@@ -144,6 +168,9 @@ public final class BackupRun {
         open();
         Opened open = opened;
         LogArchiver.Position end = open == null ? null : open.archiver().catchUp();
+        if (open != null) {
+            open.repository().requireExists();
+        }
         if (end != null && !isAnchored()) {
             survey();
         }
@@ -181,11 +208,58 @@ public final class BackupRun {
 
     /** Reports the status to the nodes, and returns the time until the next report. */
     public Duration report() throws IOException {
+        boolean checked = checking.attempt(this::check, () -> false);
         Survey last = survey;
         if (last != null && isAccepted()) {
-            reporting.attempt(() -> StatusReport.send(status(last), sources), () -> false);
+            reporting.attempt(() -> StatusReport.send(checked ? status(last) : last.status(), sources), () -> false);
         }
-        return schedule.interval();
+        return Collections.min(List.of(schedule.interval(), REPOSITORY_CHECKS));
+    }
+
+    /** Notices what others have done to the repository. A failed check is repeated before each report. */
+    private void check() throws IOException {
+        Opened open = opened;
+        if (open == null || !isDue(checkDue)) {
+            return;
+        }
+        Duration next = after(REPOSITORY_CHECKS);
+        if (!open.repository().exists()) {
+            forget();
+            if (OpenRepository.find(destination.repository(), destination.cipher()) == null) {
+                open.repository().requireExists();
+            }
+        }
+        Lineage lineage = Lineage.read(open.repository());
+        Survey last = survey;
+        PieceName expected = expectedPiece;
+        PieceName newest = open.archiver().lastPiece();
+        if (open.archiver().isReplaced(lineage)
+                || (Survey.GONE.equals(last) && !open.repository().exists())) {
+            startOver();
+        } else if (last != null && !lineage.names().equals(last.backups())) {
+            survey();
+        } else if (last != null
+                && expected != null
+                && !expected.equals(missingPiece)
+                && !open.repository().objects().isListed(expected.object())) {
+            survey();
+            missingPiece = expected; // A prune deletes the last piece of an idle server.
+        }
+        expectedPiece = newest;
+        checkDue = next;
+    }
+
+    private synchronized void forget() {
+        survey = Survey.GONE;
+    }
+
+    /** Continues as a new run would. */
+    private synchronized void startOver() throws IOException {
+        OpenRepository repository = OpenRepository.open(destination.repository(), destination.cipher());
+        Opened next = new Opened(repository, new LogArchiver(repository, destination, sources, context));
+        held = false;
+        survey = null;
+        opened = next;
     }
 
     /** Extends the surveyed status by what was archived since. Entries that no backup precedes restore nothing. */
@@ -281,6 +355,10 @@ public final class BackupRun {
     /** @param gap true if the backup begins a timeline, and is not the first of the repository */
     private void backUp(boolean gap) throws IOException {
         Duration next = after(schedule.every());
+        Opened open = opened;
+        if (open != null) { // An empty place may be the mount point of a lost disk, so only a new run creates one.
+            open.repository().requireExists();
+        }
         BackupCreation.Result result = BackupCreation.create(destination, sources, workDirectory, context, this::held);
         backupDue = next;
         gapBackupDue = gap ? after(GAP_BACKUPS) : gapBackupDue;
@@ -300,9 +378,12 @@ public final class BackupRun {
     }
 
     private void held(Backup backup) throws IOException {
-        held = true;
         open();
+        if (!Objects.requireNonNull(opened).repository().exists()) {
+            startOver();
+        }
         Objects.requireNonNull(opened).archiver().begin(backup);
+        held = true;
         // A single server keeps its log only once it is asked for it. A busy one would drop it within an interval.
         archiveLoop.wake();
     }
@@ -325,8 +406,8 @@ public final class BackupRun {
         return String.format(Locale.ROOT, "%,d %s%s", number, noun, number == 1 ? "" : "s");
     }
 
-    /** Reads the catalog. That lists every piece, so it is done only after a backup, a prune, a gap or a verify. */
-    private void survey() throws IOException {
+    /** Reads the catalog. That lists every piece, so it is done only when the repository has changed. */
+    private synchronized void survey() throws IOException {
         Opened open = opened;
         if (open == null) {
             return;
@@ -336,10 +417,14 @@ public final class BackupRun {
         Catalog catalog = Catalog.read(open.repository());
         Restorable restorable =
                 Restorable.of(catalog, DamageRecord.read(open.repository().objects()));
+        BackupStatus status = StatusReport.of(catalog, restorable);
+        open.repository().requireExists();
+        List<Period> periods = restorable.periods();
         survey = new Survey(
-                StatusReport.of(catalog, restorable),
+                status,
                 position != null && reaches(catalog.periods(), position) ? position.timeline() : null,
-                position != null && reaches(restorable.periods(), position));
+                position != null && !periods.isEmpty() && reaches(periods.getLast(), position),
+                catalog.lineage().names());
         verificationCheckDue = after(VERIFICATION_CHECKS);
         surveyDue = false;
         reportLoop.wake();

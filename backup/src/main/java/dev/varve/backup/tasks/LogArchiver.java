@@ -1,5 +1,7 @@
 package dev.varve.backup.tasks;
 
+import dev.varve.backup.catalog.Lineage;
+import dev.varve.backup.catalog.Place;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
 import dev.varve.backup.format.Backup;
@@ -64,6 +66,10 @@ final class LogArchiver {
             return new Position(name.timeline(), last, name.until(), piece.offsetMicros(), name.group(), groupPieces);
         }
 
+        Place place() {
+            return new Place(last, until);
+        }
+
         Position until(Instant time, long offset) {
             return new Position(timeline, last, time, offset, group, groupPieces);
         }
@@ -89,6 +95,11 @@ final class LogArchiver {
      */
     private final List<String> gaps = new ArrayList<>();
 
+    /** The incarnation of the last timeline, and its last piece; null if there is none. */
+    private volatile @Nullable Long incarnation;
+
+    private volatile @Nullable PieceName lastPiece;
+
     private int leader;
 
     /** True if the last step has archived every write that was acknowledged before it. */
@@ -103,38 +114,65 @@ final class LogArchiver {
         this.destination = destination;
         this.sources = sources;
         this.context = context;
-        Backup newest = repository.newestBackup();
+        Backup newest = Lineage.read(repository).newestBackup(repository);
+        incarnation = newest == null ? null : newest.incarnation();
         spare = newest;
         position = newest == null ? null : resume(newest);
     }
 
+    /** Continues the timeline of the backup's incarnation that ends last in history, whatever its name says. */
     private @Nullable Position resume(Backup newest) throws IOException {
+        List<Position> ends = new ArrayList<>();
+        List<PieceName> names = new ArrayList<>();
         for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            if (timeline.name().incarnation() != newest.incarnation()) {
+            List<StoredPiece> group =
+                    timeline.name().incarnation() == newest.incarnation() ? lastGroup(timeline) : List.of();
+            if (group.isEmpty()) {
                 continue;
             }
-            for (long group : timeline.groups().reversed()) {
-                List<StoredPiece> pieces = timeline.pieces(group);
-                if (!pieces.isEmpty()) {
-                    repository.objects().sync(PieceName.folder(timeline.name(), group));
-                    return resume(pieces);
+            PieceName last = group.stream()
+                    .map(StoredPiece::name)
+                    .max(Comparator.comparingLong(PieceName::lastIndex))
+                    .orElseThrow();
+            try {
+                ends.add(Position.after(repository.piece(last), group.size()));
+                names.add(last);
+            } catch (DamagedObjectException e) {
+                if (ends.isEmpty()) {
+                    context.progress().note(e.getMessage() + " The archive continues at a new backup.");
+                    return null;
                 }
             }
         }
-        return Position.of(newest);
+        if (ends.isEmpty()) {
+            return Position.of(newest);
+        }
+        Position end = Place.sorted(ends, Position::place).getLast();
+        repository.objects().sync(PieceName.folder(end.timeline(), end.group()));
+        lastPiece = names.get(ends.indexOf(end));
+        return end;
     }
 
-    private @Nullable Position resume(List<StoredPiece> group) throws IOException {
-        PieceName last = group.stream()
-                .map(StoredPiece::name)
-                .max(Comparator.comparingLong(PieceName::lastIndex))
-                .orElseThrow();
-        try {
-            return Position.after(repository.piece(last), group.size());
-        } catch (DamagedObjectException e) {
-            context.progress().note(e.getMessage() + " The archive continues at a new backup.");
-            return null;
+    private static List<StoredPiece> lastGroup(Timeline timeline) throws IOException {
+        for (long group : timeline.groups().reversed()) {
+            List<StoredPiece> pieces = timeline.pieces(group);
+            if (!pieces.isEmpty()) {
+                return pieces;
+            }
         }
+        return List.of();
+    }
+
+    /** The piece that was archived last; null if there is none. */
+    @Nullable
+    PieceName lastPiece() {
+        return lastPiece;
+    }
+
+    /** True if the repository now follows a later incarnation than the one that was archived. */
+    boolean isReplaced(Lineage lineage) {
+        Long archived = incarnation;
+        return archived != null && lineage.isReplaced(archived);
     }
 
     /** The end of the current timeline; null if there is none. */
@@ -152,6 +190,7 @@ final class LogArchiver {
     synchronized void begin(Backup backup) {
         noteGaps();
         spare = backup;
+        incarnation = backup.incarnation();
         if (position == null) {
             position = Position.of(backup);
         }
@@ -173,8 +212,8 @@ final class LogArchiver {
         } catch (LogGoneException e) {
             return end(at, address() + " no longer has the next entries", continued);
         }
-        destination.checkIncarnation(at.timeline().incarnation(), answer.incarnation(), address());
         if (answer.incarnation() != at.timeline().incarnation()) {
+            destination.checkIncarnation(Lineage.read(repository), answer.incarnation(), address());
             return end(at, address() + " has the accepted incarnation", true);
         }
         if (!answer.previous().matches(at.last())) {
@@ -222,8 +261,10 @@ final class LogArchiver {
     private synchronized boolean end(Position at, String reason, boolean accepted) {
         Backup next = spare;
         spare = null;
-        boolean usable =
-                next != null && next.time().isAfter(at.until()) && !next.name().equals(at.timeline());
+        boolean usable = next != null
+                && !next.name().equals(at.timeline())
+                && (next.incarnation() != at.timeline().incarnation()
+                        || Position.of(next).place().isAfter(at.place()));
         position = next != null && usable ? Position.of(next) : null;
         gaps.add("The log archive has a gap after " + Times.show(at.until()) + ": " + reason + ". It continues at "
                 + (usable ? "the newest" : "a new") + " backup.");
@@ -282,6 +323,7 @@ final class LogArchiver {
         pending = piece;
         repository.write(piece.name().object(), piece::writeTo);
         pending = null;
+        lastPiece = piece.name();
         Position before = Objects.requireNonNull(position);
         Position next = Position.after(piece, piece.name().group() == before.group() ? before.groupPieces() + 1 : 1);
         position = next;

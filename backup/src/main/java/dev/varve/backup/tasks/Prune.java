@@ -1,7 +1,7 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
@@ -17,8 +17,8 @@ import dev.varve.backup.repository.OpenRepository;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -26,7 +26,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +37,9 @@ public final class Prune {
 
     /** A temporary file that was not written for so long belongs to a killed command. */
     private static final Duration ABANDONED = Duration.ofHours(1);
+
+    /** The clock of a node may be so far ahead without being wrong. */
+    private static final Duration CLOCK_TOLERANCE = Duration.ofMinutes(1);
 
     private static final int BATCH = 1_000;
 
@@ -60,8 +62,8 @@ public final class Prune {
     private final OpenRepository repository;
     private final TaskContext context;
 
-    /** Null if the prune only counts. */
-    private final @Nullable RepositoryLock lock;
+    /** Runs before each deletion, and throws if a backup may be running. Null if the prune only counts. */
+    private final Job.@Nullable Work guard;
 
     /** The objects that a verification has found damaged or missing. */
     private final Set<String> damaged;
@@ -69,17 +71,17 @@ public final class Prune {
     private long pieces;
     private long sizeBytes;
 
-    private Prune(OpenRepository repository, TaskContext context, @Nullable RepositoryLock lock) throws IOException {
+    private Prune(OpenRepository repository, TaskContext context, Job.@Nullable Work guard) throws IOException {
         this.repository = repository;
         this.context = context;
-        this.lock = lock;
+        this.guard = guard;
         this.damaged = DamageRecord.read(repository.objects());
     }
 
     /** Returns what {@link #delete} would delete. Writes nothing. */
     public static Result preview(OpenRepository repository, Duration keep, TaskContext context) throws IOException {
-        return new Prune(repository, context, null)
-                .prune(context.environment().wallClock().instant().minus(keep));
+        Instant now = context.environment().wallClock().instant();
+        return new Prune(repository, context, null).prune(Lineage.read(repository), now.minus(keep), now);
     }
 
     /**
@@ -90,8 +92,12 @@ public final class Prune {
     public static Result delete(OpenRepository repository, Duration keep, TaskContext context) throws IOException {
         try (RepositoryLock lock = RepositoryLock.forPrune(repository.objects(), context)) {
             // One clock that is far ahead must not delete everything.
-            Instant now = Times.earlier(context.environment().wallClock().instant(), lock.acquired());
-            Result result = new Prune(repository, context, lock).prune(now.minus(keep));
+            Instant cutoff = Times.earlier(context.environment().wallClock().instant(), lock.acquired())
+                    .minus(keep);
+            // A stale listing would hide a backup, whose files then look needless.
+            Lineage lineage = new Lineage(lock.listCurrent(BackupName.FOLDER));
+            Instant now = Times.later(context.environment().wallClock().instant(), lock.acquired());
+            Result result = new Prune(repository, context, lock::keep).prune(lineage, cutoff, now);
             repository.objects().removeLeftovers(lock.acquired().minus(ABANDONED));
             return result;
         } finally {
@@ -99,12 +105,49 @@ public final class Prune {
         }
     }
 
-    private Result prune(Instant cutoff) throws IOException {
-        if (lock != null) {
+    /**
+     * Like {@link #delete}, for a repository that is too full for a lock. Nothing keeps a backup from starting, so the
+     * operator must. The prune stops if it sees one.
+     */
+    public static Result deleteWithoutLock(OpenRepository repository, Duration keep, TaskContext context)
+            throws IOException {
+        InstantSource clock = context.environment().wallClock();
+        Job.Work guard = () -> RepositoryLock.requireNoBackup(repository.objects(), clock.instant());
+        try {
+            guard.run();
+            Lineage lineage = Lineage.read(repository);
+            Instant now = clock.instant();
+            return new Prune(repository, context, () -> {
+                        guard.run();
+                        if (!lineage.names().containsAll(repository.backupNames())) {
+                            throw new IOException("A backup was made during the prune, so the prune has stopped. Run"
+                                    + " 'varve backup verify', and prune again.");
+                        }
+                    })
+                    .prune(lineage, now.minus(keep), now);
+        } finally {
+            context.progress().end();
+        }
+    }
+
+    /** @param now the latest time that a right clock may show */
+    private Result prune(Lineage lineage, Instant cutoff, Instant now) throws IOException {
+        if (guard != null) {
             repository.objects().sync(BackupName.FOLDER);
         }
-        List<BackupName> names = repository.backupNames();
-        Catalog catalog = Catalog.read(repository);
+        try {
+            return prune(Catalog.read(repository, lineage, Set.of()), cutoff, now);
+        } catch (DamagedObjectException e) {
+            if (!e.isMissing()) {
+                throw e;
+            }
+            // Prunes do not exclude each other.
+            throw new BackupException(
+                    e.getMessage() + " Another prune may be running, so this one has deleted nothing. Repeat it.", e);
+        }
+    }
+
+    private Result prune(Catalog catalog, Instant cutoff, Instant now) throws IOException {
         Map<BackupFile, Long> files = repository.files();
         Set<BackupFile> whole = new HashSet<>(files.keySet());
         Set<BackupFile> marked = damaged.stream()
@@ -112,17 +155,17 @@ public final class Prune {
                 .filter(Objects::nonNull)
                 .collect(Collectors.toCollection(HashSet::new));
         whole.removeAll(marked);
-        List<Backup> kept = kept(catalog, cutoff, whole);
-        List<BackupName> backups = needless(names, catalog, kept, cutoff);
+        List<Backup> kept = kept(new Retention(catalog, cutoff, now.plus(CLOCK_TOLERANCE), whole));
+        List<BackupName> backups = needless(catalog, kept, cutoff);
         for (Backup backup : kept) {
-            for (BackupFile file : filesOf(backup)) {
+            for (BackupFile file : repository.description(backup.name()).files()) {
                 files.remove(file);
                 marked.remove(file);
             }
         }
         sizeBytes = files.values().stream().mapToLong(Long::longValue).sum();
         List<OldPieces> timelines = oldPieces(catalog, kept, cutoff);
-        if (lock != null) {
+        if (guard != null) {
             long total = backups.size()
                     + files.size()
                     + timelines.stream().mapToLong(old -> old.estimate(catalog)).sum();
@@ -133,7 +176,7 @@ public final class Prune {
         for (OldPieces old : timelines) {
             delete(old);
         }
-        if (lock != null) { // A missing file that no backup needs any more has left only its mark.
+        if (guard != null) { // A missing file that no backup needs any more has left only its mark.
             DamageRecord.remove(
                     repository.objects(),
                     marked.stream().map(BackupFile::object).toList());
@@ -141,65 +184,51 @@ public final class Prune {
         return new Result(backups, files.size(), pieces, sizeBytes, kept);
     }
 
-    /** Reads the files of a backup again. Prunes do not exclude each other, so another one may have deleted it. */
-    private List<BackupFile> filesOf(Backup backup) throws IOException {
-        try {
-            return repository.description(backup.name()).files();
-        } catch (DamagedObjectException e) {
-            if (repository.backupNames().contains(backup.name())) {
-                throw e;
-            }
-            throw new BackupException("Another prune is deleting backups, so this one has deleted nothing.", e);
+    /** Also keeps each backup that a piece may continue which could not be read, until a verification has marked it. */
+    private List<Backup> kept(Retention retention) throws IOException {
+        Catalog catalog = retention.catalog();
+        Set<Backup> kept = new HashSet<>(retention.kept());
+        if (catalog.damage().isEmpty()
+                || !catalog.damage().stream().allMatch(damage -> damaged.contains(damage.object()))) {
+            kept.addAll(catalog.unplaced());
         }
-    }
-
-    /** Keeps the backups after the cutoff, and those from which the moments since the cutoff are restored. */
-    private List<Backup> kept(Catalog catalog, Instant cutoff, Set<BackupFile> stored) throws IOException {
-        Set<Backup> kept = new TreeSet<>(Comparator.comparing(Backup::name));
-        keepSince(catalog.backups(), cutoff, stored, kept);
-        for (Period period : catalog.periods()) {
-            if (!period.to().isBefore(cutoff) || period.equals(catalog.periods().getLast())) {
-                keepSince(period.backups(), cutoff, stored, kept);
-            }
-        }
-        return List.copyOf(kept);
-    }
-
-    /** Keeps backups from the newest back to one before the cutoff that has all its files, none of them damaged. */
-    private void keepSince(List<Backup> backups, Instant cutoff, Set<BackupFile> stored, Set<Backup> kept)
-            throws IOException {
-        for (Backup backup : backups.stream()
-                .sorted(Comparator.comparing(Backup::name).reversed())
-                .toList()) {
-            kept.add(backup);
-            if (!backup.time().isAfter(cutoff) && stored.containsAll(filesOf(backup))) {
-                return;
-            }
-        }
+        return catalog.backups().stream().filter(kept::contains).toList();
     }
 
     /** Returns the other backups. A damaged description is one of them only if it is older than all that stay. */
-    private static List<BackupName> needless(List<BackupName> names, Catalog catalog, List<Backup> kept, Instant cutoff)
+    private static List<BackupName> needless(Catalog catalog, List<Backup> kept, Instant cutoff)
             throws BackupException {
         Set<BackupName> stay = kept.stream().map(Backup::name).collect(Collectors.toSet());
-        List<BackupName> needless =
-                names.stream().filter(name -> !stay.contains(name)).toList();
-        for (DamagedObjectException damage : catalog.damage()) {
-            for (BackupName name : needless) {
-                if (name.object().equals(damage.object()) && !name.time().isBefore(horizon(kept, cutoff))) {
-                    throw new BackupException(damage.getMessage() + " Nothing was deleted, since it is unknown which"
-                            + " files that backup needs. Delete the object, or copy it back, and prune again.");
-                }
+        Set<BackupName> read = catalog.backups().stream().map(Backup::name).collect(Collectors.toSet());
+        List<BackupName> needless = catalog.lineage().names().stream()
+                .filter(name -> !stay.contains(name))
+                .toList();
+        for (BackupName name : needless) {
+            if (read.contains(name)) {
+                continue;
+            }
+            DamagedObjectException damage = catalog.damage().stream()
+                    .filter(each -> each.object().equals(name.object()))
+                    .findAny()
+                    .orElseThrow(() -> DamagedObjectException.missing(name.object()));
+            if (!name.time().isBefore(horizon(kept, cutoff))
+                    || kept.stream().anyMatch(backup -> follows(catalog.lineage(), name, backup.name()))) {
+                throw new BackupException(damage.getMessage() + " Nothing was deleted, since it is unknown which files"
+                        + " that backup needs. Copy the object back, or use 'varve backup delete', and prune again.");
             }
         }
         return needless;
     }
 
+    private static boolean follows(Lineage lineage, BackupName name, BackupName other) {
+        return name.incarnation() == other.incarnation()
+                ? name.revision() > other.revision()
+                : lineage.rank(name.incarnation()) > lineage.rank(other.incarnation());
+    }
+
     /** Returns the time before which nothing is needed that no kept backup precedes. */
     private static Instant horizon(List<Backup> kept, Instant cutoff) {
-        return kept.isEmpty()
-                ? Instant.MIN
-                : Times.earlier(cutoff, kept.getFirst().time());
+        return kept.isEmpty() ? Instant.MIN : kept.stream().map(Backup::time).reduce(cutoff, Times::earlier);
     }
 
     /**
@@ -266,9 +295,10 @@ public final class Prune {
     }
 
     private void delete(List<String> objects) throws IOException {
-        for (int from = 0; lock != null && from < objects.size(); from += BATCH) {
+        for (int from = 0; guard != null && from < objects.size(); from += BATCH) {
             List<String> batch = objects.subList(from, Math.min(objects.size(), from + BATCH));
-            lock.keep();
+            repository.requireExists(); // A new repository in its place may need objects of the same names.
+            guard.run();
             repository.objects().deleteAll(batch);
             DamageRecord.remove(
                     repository.objects(),

@@ -22,7 +22,7 @@ public final class StatusReport {
 
     static BackupStatus of(Catalog catalog, Restorable restorable) throws IOException {
         return new BackupStatus(
-                catalog.backups().isEmpty() ? null : catalog.backups().getLast().time(),
+                catalog.lastBackupTime(),
                 null,
                 Verification.lastTime(catalog.repository().objects()),
                 last(restorable.periods(), BackupStatus.PERIODS_MAX)

@@ -85,6 +85,7 @@ public final class Verification {
     /** Verifies a repository. Tries to record the damage in it, or the time if it passes. */
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
         Result result = new Verification(repository, progress).verify();
+        repository.requireExists(); // In an emptied place, every object looks as if it had been pruned.
         // A gap in the log has a pattern for a name. It needs no mark, since every command sees it in a listing.
         Set<String> damaged = result.damage().stream()
                 .map(DamagedObjectException::object)

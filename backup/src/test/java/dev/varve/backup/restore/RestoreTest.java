@@ -289,13 +289,13 @@ class RestoreTest {
     }
 
     @Test
-    void latestWarnsIfAnEarlierBackupHasLaterWrites() throws IOException {
+    void latestGoesByRevisionsAndWarnsIfAnotherBackupHasALaterTime() throws IOException {
         source.put("a", "");
         Backup first = source.backUp();
         Description old = source.repository().description(first.name());
         source.pass(MINUTE);
         source.put("b", "");
-        Backup current = source.backUp();
+        source.backUp();
         source.pass(MINUTE);
         Description stale = Description.of(
                 old.state(),
@@ -306,11 +306,11 @@ class RestoreTest {
         source.repository().write(stale.backup().name().object(), stale::writeTo);
 
         try (Restored restored = source.restore(Moment.LATEST)) {
-            assertThat(restored.keys()).containsExactly("a");
+            assertThat(restored.keys()).containsExactly("a", "b");
             assertThat(restored.notes())
                     .singleElement()
                     .asString()
-                    .contains("--to " + BackupName.revisionText(current.incarnation(), current.revision()));
+                    .contains("--to " + BackupName.revisionText(first.incarnation(), first.revision()));
         }
     }
 

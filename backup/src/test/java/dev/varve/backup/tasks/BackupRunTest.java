@@ -50,19 +50,19 @@ class BackupRunTest {
     }
 
     @Test
-    void aPieceCostsOnePutAndAnIdleServerNone() throws IOException {
+    void aPieceCostsOnePutAndOneGetAndAnIdleServerOnlyTheChecks() throws IOException {
         List<String> calls = new ArrayList<>();
         BackupRun run = scene.run(scene.repository.watchedBy(calls::add), null, scene.node);
         Scene.step(run);
         calls.clear();
         scene.archive(run, 1, 3);
-        assertThat(calls).extracting(call -> call.substring(0, 8)).containsExactly("put log/", "done log");
+        assertThat(calls).extracting(call -> call.substring(0, 8)).containsExactly("get varv", "put log/", "done log");
 
         calls.clear();
         scene.clock.advance(Duration.ofHours(1));
         Instant idle = scene.clock.instant();
         Scene.step(run);
-        assertThat(calls).isEmpty();
+        assertThat(calls).containsExactly("get " + Marker.OBJECT, "list backups");
         assertThat(status().archive()).isAfter(idle);
         assertThat(status().backup())
                 .isEqualTo(scene.catalog().backups().getFirst().time());

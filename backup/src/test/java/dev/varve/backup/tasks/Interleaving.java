@@ -30,7 +30,8 @@ final class Interleaving {
     private final Semaphore yielded = new Semaphore(0);
     private final List<Throwable> failures = new CopyOnWriteArrayList<>();
 
-    private final class Actor {
+    /** A command that waits before each of its calls. */
+    final class Actor {
         final Semaphore turn = new Semaphore(0);
         final Thread thread;
         volatile String call = "";
@@ -39,6 +40,18 @@ final class Interleaving {
 
         Actor(Body body) {
             thread = Thread.ofPlatform().daemon().unstarted(() -> run(body));
+        }
+
+        /** Lets the command make the call before which it waits, and go on until its next one. */
+        void step() {
+            turn.release();
+            yielded.acquireUninterruptibly();
+            actors.removeIf(each -> each.ended);
+        }
+
+        void kill() {
+            killed = true;
+            step();
         }
 
         private void run(Body body) {
@@ -69,13 +82,29 @@ final class Interleaving {
         }
     }
 
-    void add(Body body) {
-        actors.add(new Actor(body));
+    Actor add(Body body) {
+        Actor actor = new Actor(body);
+        actors.add(actor);
+        actor.thread.start();
+        return actor;
+    }
+
+    /** The commands that have not ended. */
+    List<Actor> running() {
+        return List.copyOf(actors);
+    }
+
+    List<Throwable> failures() {
+        return failures;
+    }
+
+    /** No lock with a time limit protects a single request that hangs for longer than that limit. */
+    boolean mayStall() {
+        return actors.stream().noneMatch(each -> each.call.matches("(put backups|put varve|delete).*"));
     }
 
     /** Runs all commands to their ends, and returns their failures. */
     List<Throwable> run(RandomGenerator random, SimulatedClock clock) {
-        actors.forEach(actor -> actor.thread.start());
         Actor actor = actors.getFirst();
         for (int step = 0; !actors.isEmpty(); step++) {
             assertThat(step).isLessThan(STEPS_MAX);
@@ -83,14 +112,10 @@ final class Interleaving {
                 actor = actors.get(random.nextInt(actors.size()));
             }
             actor.killed = random.nextInt(150) == 0;
-            // No lock with a time limit protects a single request that hangs for longer than that limit.
-            if (random.nextInt(100) == 0
-                    && actors.stream().noneMatch(each -> each.call.matches("(put backups|delete).*"))) {
+            if (random.nextInt(100) == 0 && mayStall()) {
                 clock.advance(Duration.ofMinutes(random.nextBoolean() ? 2 : 11));
             }
-            actor.turn.release();
-            yielded.acquireUninterruptibly();
-            actors.removeIf(each -> each.ended);
+            actor.step();
         }
         return failures;
     }

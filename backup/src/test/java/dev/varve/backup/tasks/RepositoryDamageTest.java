@@ -250,7 +250,7 @@ class RepositoryDamageTest {
         scene.clock.advance(Duration.ofHours(2));
         Map<String, Long> before = scene.objects();
         Repository refusing = scene.repository.watchedBy(call -> {
-            if (call.startsWith("delete backups/")) {
+            if (call.startsWith("delete backups/2")) {
                 throw new BackupException("The bucket refuses.");
             }
         });

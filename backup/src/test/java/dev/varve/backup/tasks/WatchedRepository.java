@@ -50,11 +50,20 @@ final class WatchedRepository implements Repository {
 
     @Override
     public void put(String name, Contents contents) throws IOException {
+        put(name, () -> repository.put(name, contents));
+    }
+
+    @Override
+    public void putIfAbsent(String name, Contents contents) throws IOException {
+        put(name, () -> repository.putIfAbsent(name, contents));
+    }
+
+    private void put(String name, Job.Work put) throws IOException {
         watcher.before("put " + name);
-        if (name.startsWith(LOCKS)) {
+        if (name.matches("(.*/)?(backup|prune|create)-\\w+")) {
             lockTimes.put(name, clock.instant());
         }
-        repository.put(name, contents);
+        put.run();
         watcher.before("done " + name);
     }
 

@@ -27,6 +27,7 @@ public final class BackupCommand implements Callable<Integer> {
                 .addSubcommand(new BackupLogCommand(console))
                 .addSubcommand(new BackupVerifyCommand(console))
                 .addSubcommand(new BackupPruneCommand(console))
+                .addSubcommand(new BackupDeleteCommand(console))
                 .addSubcommand(new BackupReportCommand(console));
     }
 

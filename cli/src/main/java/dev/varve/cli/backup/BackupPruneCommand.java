@@ -55,6 +55,11 @@ final class BackupPruneCommand implements Callable<Integer> {
             description = "Delete. Without this option the command only counts.")
     private boolean yes;
 
+    @Option(
+            names = "--no-lock",
+            description = "Write no lock, as in a bucket that is full. Stop all backups to the repository first.")
+    private boolean noLock;
+
     BackupPruneCommand(Console console) {
         this.console = console;
     }
@@ -72,7 +77,13 @@ final class BackupPruneCommand implements Callable<Integer> {
             if (keep.mayMeanMonths()) {
                 MinutesCheck.check(open, keep.length(), context);
             }
-            result = yes ? Prune.delete(open, keep.length(), context) : Prune.preview(open, keep.length(), context);
+            if (yes) {
+                result = noLock
+                        ? Prune.deleteWithoutLock(open, keep.length(), context)
+                        : Prune.delete(open, keep.length(), context);
+            } else {
+                result = Prune.preview(open, keep.length(), context);
+            }
         }
         if (output.format() == OutputFormat.JSON) {
             printJson(result, since);

@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.security.cert.CertificateException;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.core.exception.SdkException;
@@ -24,6 +25,10 @@ record BucketErrors(BucketAddress address, String store) {
     private static final int FORBIDDEN = 403;
     private static final int REQUEST_TIMEOUT = 408;
     private static final int SERVER_ERROR = 500;
+    private static final int INSUFFICIENT_STORAGE = 507;
+
+    /** Matches the codes with which stores say that they are full. */
+    private static final Pattern FULL = Pattern.compile("QuotaExceeded|StorageFull");
 
     /**
      * Explains a failure that is left after all retries.
@@ -69,6 +74,9 @@ record BucketErrors(BucketAddress address, String store) {
         }
         String message = begin + store + " answered " + (status + " " + code).strip()
                 + (text.isEmpty() ? "" : " (" + text + ")") + ". ";
+        if (status == INSUFFICIENT_STORAGE || FULL.matcher(code).find()) {
+            return new IOException(message + "The bucket is full. Raise its quota, or prune the repository.", answer);
+        }
         if (status >= SERVER_ERROR
                 || status == REQUEST_TIMEOUT
                 || answer.isThrottlingException()

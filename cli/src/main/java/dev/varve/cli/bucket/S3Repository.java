@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -24,6 +25,7 @@ import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -83,11 +85,40 @@ final class S3Repository implements Repository {
 
     @Override
     public void put(String name, Contents contents) throws IOException {
+        put(name, contents, null);
+    }
+
+    /** Sends {@code If-None-Match: *}. Stores honor that header, ignore it, or refuse the request. */
+    @Override
+    public void putIfAbsent(String name, Contents contents) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                put(name, contents, "*");
+                return;
+            } catch (IOException e) {
+                int status = e.getCause() instanceof AwsServiceException answer ? answer.statusCode() : 0;
+                if (status == HttpURLConnection.HTTP_PRECON_FAILED) {
+                    return;
+                } else if (status == HttpURLConnection.HTTP_NOT_IMPLEMENTED
+                        || status == HttpURLConnection.HTTP_BAD_REQUEST) {
+                    put(name, contents);
+                    return;
+                } else if (status != HttpURLConnection.HTTP_CONFLICT || attempt == patience.attempts()) {
+                    throw e;
+                }
+            }
+            // A conflict means that another request for the object was under way.
+            Pause.REAL.sleep(S3Clients.backoff(patience).computeDelay(attempt + 1));
+        }
+    }
+
+    private void put(String name, Contents contents, @Nullable String ifNoneMatch) throws IOException {
         try (Upload upload = new Upload(temporary)) {
             contents.writeTo(upload);
             PutObjectRequest request = PutObjectRequest.builder()
                     .bucket(address.bucket())
                     .key(address.key(name))
+                    .ifNoneMatch(ifNoneMatch)
                     .contentMD5(upload.finish()) // The store checks it. Buckets with Object Lock require it.
                     .overrideConfiguration(
                             call -> call.apiCallAttemptTimeout(patience.uploadTimeout(upload.sizeBytes())))
@@ -119,7 +150,7 @@ final class S3Repository implements Repository {
     @Override
     public List<Listed> list(String folder) throws IOException {
         List<Listed> objects = new ArrayList<>();
-        forEachPage(folder, page -> {
+        forEachPage(folder, prefix(folder), page -> {
             for (S3Object object : page.contents()) {
                 if (!object.key().endsWith("/")) { // Web consoles make such an object for each folder.
                     String name = object.key().substring(address.prefix().length());
@@ -131,10 +162,17 @@ final class S3Repository implements Repository {
     }
 
     @Override
+    public boolean isListed(String name) throws IOException {
+        List<String> keys = new ArrayList<>();
+        forEachPage(name, address.key(name), page -> page.contents().forEach(object -> keys.add(object.key())));
+        return keys.contains(address.key(name));
+    }
+
+    @Override
     public List<String> folders(String folder) throws IOException {
         List<String> names = new ArrayList<>();
         int begin = prefix(folder).length();
-        forEachPage(folder, page -> {
+        forEachPage(folder, prefix(folder), page -> {
             for (CommonPrefix each : page.commonPrefixes()) {
                 names.add(each.prefix().substring(begin, each.prefix().length() - 1));
             }
@@ -147,12 +185,12 @@ final class S3Repository implements Repository {
     }
 
     /** An incomplete listing must fail: a prune would delete the files of the backups that it does not see. */
-    private void forEachPage(String folder, Consumer<ListObjectsV2Response> action) throws IOException {
+    private void forEachPage(String folder, String prefix, Consumer<ListObjectsV2Response> action) throws IOException {
         String token = null;
         do {
             ListObjectsV2Request request = ListObjectsV2Request.builder()
                     .bucket(address.bucket())
-                    .prefix(prefix(folder))
+                    .prefix(prefix)
                     .delimiter("/")
                     .continuationToken(token)
                     .build();

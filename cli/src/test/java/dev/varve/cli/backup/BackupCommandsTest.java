@@ -107,6 +107,19 @@ class BackupCommandsTest {
         assertThat(shell.out()).contains("\"spoiledBackups\":[\"" + name, "\"periods\":[]");
     }
 
+    @Test
+    void oneBackupIsDeletedAndAPruneNeedsNoLock() {
+        String first = output("create", "-o", "raw").strip();
+        put("second");
+        String second = output("create", "-o", "raw").strip();
+        assertFails(ExitCode.USAGE, "is not the name of a backup", "delete", "latest");
+        assertThat(output("delete", second)).endsWith("Nothing was deleted. Repeat with --yes.\n");
+        assertThat(output("delete", second, "--yes", "-o", "json")).startsWith("{\"deleted\":true");
+        assertThat(output("list", "-o", "raw").lines()).containsExactly(first);
+        assertFails(ExitCode.FAILED, "No other backup can be restored", "delete", first, "--yes");
+        assertThat(output("prune", "--keep", "30d", "--yes", "--no-lock")).contains("deleted   ", "kept      1 backup");
+    }
+
     private BackupProgress progress() {
         return BackupProgress.parse(client.page("/v1/backup/status").text());
     }

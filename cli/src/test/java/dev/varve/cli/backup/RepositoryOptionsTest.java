@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.repository.DirectoryRepository;
+import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.cli.Console;
@@ -163,7 +164,9 @@ class RepositoryOptionsTest {
     private OpenRepository open(String... arguments) throws IOException {
         RepositoryOptions options = parse(arguments);
         try (Repository repository = options.repository(console, system)) {
-            return OpenRepository.openOrCreate(repository, options.cipher(console, system), system.random());
+            ObjectCipher cipher = options.cipher(console, system);
+            OpenRepository existing = OpenRepository.find(repository, cipher);
+            return existing != null ? existing : OpenRepository.create(repository, cipher, system.random());
         }
     }
 

@@ -95,6 +95,28 @@ class S3RepositoryTest {
     }
 
     @Test
+    void aConditionalPutKeepsAnObjectAndWorksInStoresThatRefuseTheCondition() throws IOException {
+        bucket.faults.addAll(List.of(
+                FakeBucket.error(409, "ConditionalRequestConflict"), FakeBucket.error(412, "PreconditionFailed")));
+        repository.putIfAbsent("a", out -> out.write(1));
+        assertThat(bucket.objects).isEmpty();
+
+        bucket.faults.add(FakeBucket.error(501, "NotImplemented"));
+        repository.putIfAbsent("ab", out -> out.write(1));
+        assertThat(bucket.requests)
+                .extracting(headers -> headers.getFirst("If-None-Match"))
+                .containsExactly("*", "*", "*", null);
+        assertThat(repository.isListed("ab")).isTrue();
+        assertThat(repository.isListed("a")).isFalse();
+    }
+
+    @Test
+    void aFullBucketIsNamed() {
+        bucket.faults.add(FakeBucket.error(403, "QuotaExceeded"));
+        assertThatThrownBy(() -> repository.put("a", out -> {})).hasMessageContaining("The bucket is full");
+    }
+
+    @Test
     void contentsThatFailAreNotStored() {
         assertThatThrownBy(() -> repository.put("a", out -> {
                     out.write(1);
