@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
@@ -108,6 +109,39 @@ class HeldFilesTest {
         }
         assertThat(files.list(HELD)).isEmpty();
         CheckedStore.checkOpenFiles(machine);
+    }
+
+    @Test
+    void aDiskThatFillsTakesTheFilesThatWereSentBeforeItEndsTheHold() throws Exception {
+        try (Store store = open()) {
+            overwrite(store, 2_000);
+            HeldFiles hold = store.state().hold("backup", true);
+            List<ShippedFile> held = hold.contents().files();
+            for (ShippedFile file : held) {
+                var _ = hold.read(file.name(), 0, Integer.MAX_VALUE);
+            }
+            store.deleteRange(KeyRange.all());
+            for (int i = 0; i < 3; i++) {
+                overwrite(store, 1);
+                store.compact();
+            }
+
+            // The disk lacks 1 MiB, and the hold keeps about 5 MiB of deleted files.
+            long used = SimulatedFileSystem.UNBOUNDED - files.usableBytes(DATA);
+            for (long capacity = used + (256 << 20); ; capacity -= 1 << 20) {
+                files.setCapacityBytes(capacity);
+                if (store.state().logRoom() < 128 << 20
+                        || files.list(HELD.resolve("backup")).size() < held.size()) {
+                    break;
+                }
+            }
+            await(() -> hold.hasEnded() || files.list(HELD.resolve("backup")).size() == 1);
+
+            assertThat(hold.read(held.getLast().name(), 0, 10)).hasSize(10);
+            assertThatThrownBy(() -> hold.read(held.getFirst().name(), 0, 10))
+                    .isInstanceOf(HeldFiles.EndedException.class)
+                    .hasMessageContaining("was already sent");
+        }
     }
 
     private static WriteBatch largerThanAMemtable() {

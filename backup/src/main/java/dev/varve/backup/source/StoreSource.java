@@ -8,6 +8,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.log.ArchiveRetention;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -52,7 +53,7 @@ public final class StoreSource implements BackupSource {
         long wallMicros = state.environment().wallMicros();
         long clusterMicros = state.log().clock().micros();
         DurableEntries log = state.durableEntries();
-        DurableEntries.Mark previous = log.mark(Math.min(afterIndex, log.lastIndex()));
+        ArchiveRetention.Mark previous = log.mark(Math.min(afterIndex, log.lastIndex()));
         if (previous == null) {
             throw gone(afterIndex);
         }

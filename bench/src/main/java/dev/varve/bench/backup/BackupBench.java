@@ -55,8 +55,9 @@ public final class BackupBench implements Callable<Integer> {
             names = "--seconds",
             paramLabel = "N",
             defaultValue = "60",
-            description = "Seconds of puts with 'varve backup run', which makes one backup in that time, and as many"
-                    + " without it. 0 leaves out both, and the holds. Default: ${DEFAULT-VALUE}.")
+            description = "Seconds of puts with 'varve backup run', which begins a backup in that time, and as many"
+                    + " without it. The puts go on until the backup is complete; the benchmark fails if it is not"
+                    + " within 15 minutes. 0 leaves out both, and the holds. Default: ${DEFAULT-VALUE}.")
     private int seconds;
 
     @Option(

@@ -21,6 +21,8 @@ final class BackupReport {
             target("second backup after 1 % of new keys, % copied", "secondPercent", Bound.AT_MOST, 10);
     static final Target REPLAY_RATE = target("replay, writes a second", "replayPerSecond", Bound.AT_LEAST, 50_000);
     static final Target WRITERS_RATIO = target("puts with run / without it", "writersRatio", Bound.AT_LEAST, 0.9);
+    static final Target BACKUPS_UNDER_LOAD =
+            target("backups completed under load", "backupsUnderLoad", Bound.AT_LEAST, 1);
     static final Target PAUSE_MILLIS = target("slowest put during holds, ms", "pauseMillis", Bound.AT_MOST, 500);
     private static final Target HEAP =
             target("heap of the largest command, MiB", "heapMebibytes", Bound.AT_MOST, LimitedCommands.HEAP_MEBIBYTES);
@@ -50,6 +52,7 @@ final class BackupReport {
                         SECOND_PERCENT,
                         REPLAY_RATE,
                         WRITERS_RATIO,
+                        BACKUPS_UNDER_LOAD,
                         PAUSE_MILLIS,
                         HEAP));
     }

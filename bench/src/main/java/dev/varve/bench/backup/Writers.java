@@ -30,6 +30,8 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
     private static final int HOLDS = 3;
     private static final int HOLD_SECONDS_MAX = 5;
     private static final int WARM_UP_SECONDS_MAX = 20;
+    private static final int BACKUP_SECONDS_MAX = 900;
+    private static final int STEP_SECONDS = 5;
     private static final String HOLDS_PATH = "/v1/backup/holds";
     private static final Duration ARCHIVE_WAIT = Duration.ofMinutes(10);
     private static final Pattern HOLD_ID = Pattern.compile("\"id\"\\s*:\\s*\"([^\"]+)\"");
@@ -84,16 +86,26 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
         beginPhase(seconds);
         Copies.backUp(commands, "backup after puts");
         PutLoad.Interval with;
+        List<PutLoad.Interval> further = new ArrayList<>();
         long backups;
-        // The first backup is due within the load, the second after it. The report counts those that end in it.
+        // A backup is due within the load. The load goes on until one is complete.
         String every = Math.ceilDiv(2 * seconds, 3) + "s";
         try (LimitedCommands.Running run =
                 commands.start("run with backups", "backup", "run", REPOSITORY, "--every", every)) {
             awaitArchive(run);
             List<String> earlierGaps = run.gaps(); // Nothing has archived the puts without the command.
-            backups = backups();
+            long earlier = backups();
             with = PutLoad.Interval.of(load("puts with run", seconds));
-            backups = backups() - backups;
+            commands.announce("puts until a backup is complete");
+            while (backups() == earlier) {
+                run.check();
+                if (further.size() >= BACKUP_SECONDS_MAX) {
+                    throw new Failure("No backup was completed within " + (seconds + further.size()) + " s of puts: "
+                            + run.tail());
+                }
+                further.addAll(load(STEP_SECONDS));
+            }
+            backups = backups() - earlier;
             if (!run.gaps().equals(earlierGaps)) { // The command has then done only a part of its work.
                 throw new Failure("'backup run' has lost entries: " + run.gaps().getLast());
             }
@@ -103,7 +115,12 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
         PutLoad.Interval alone = PutLoad.Interval.of(without);
         report.add(BackupReport.WRITERS_RATIO, with.rate() / alone.rate());
         report.note("without run: " + describe(alone));
-        report.note("with run for " + seconds + " s: " + describe(with) + "; backups completed meanwhile: " + backups);
+        report.add(BackupReport.BACKUPS_UNDER_LOAD, (double) backups);
+        report.note("with run for " + seconds + " s: " + describe(with));
+        if (!further.isEmpty()) {
+            report.note("for " + further.size() + " s more, until a backup was complete: "
+                    + describe(PutLoad.Interval.of(further)));
+        }
     }
 
     /**

@@ -71,8 +71,8 @@ public final class RestoreCommand implements Callable<Integer> {
             names = "--to",
             paramLabel = "MOMENT",
             converter = Moments.class,
-            description = "What to restore: latest, a time with its zone, a revision such as 677b0bfd6bec8399-812,"
-                    + " before:REVISION, or the name of a backup. Default: latest.")
+            description = "What to restore: latest, a time with its zone, a time such as '10 minutes ago', a revision"
+                    + " such as 677b0bfd6bec8399-812, before:REVISION, or the name of a backup. Default: latest.")
     private Moment moment = Moment.LATEST;
 
     @Option(
@@ -163,6 +163,10 @@ public final class RestoreCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Environment environment = Environment.system();
+        if (moment instanceof Moment.AtTime at) {
+            String given = spec.findOption("--to").originalStringValues().getLast();
+            Reports.sayTime(console, "--to", given, at.time());
+        }
         RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
         if (data != null && into == null) {
             refuse(OF_INTO, "--into");

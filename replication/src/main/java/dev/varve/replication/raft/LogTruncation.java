@@ -102,7 +102,9 @@ public final class LogTruncation {
      */
     void look() {
         if (state.logRoom() < LEAST_ROOM_BYTES && keepsSegments()) {
-            pool.execute(this::truncate);
+            if (!state.log().archives().delaysTruncation()) { // A further checkpoint would free nothing.
+                pool.execute(this::truncate);
+            }
             if (storage.waitsForSpace() && !node.isLeader(false)) {
                 storage.release(state.lastCheckpoint().appliedIndex() + 1);
             }

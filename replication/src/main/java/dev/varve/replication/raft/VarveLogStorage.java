@@ -316,7 +316,7 @@ public final class VarveLogStorage implements LogStorage {
             if (firstIndexKept > log.lastIndex() + 1) {
                 resetBehind(firstIndexKept - 1);
             } else {
-                later.accept(() -> log.truncatePrefix(firstIndexKept));
+                later.accept(() -> log.archives().truncate(log, firstIndexKept));
                 members.truncatePrefix(firstIndexKept);
                 durable(terms -> terms.truncatePrefix(firstIndexKept));
             }

@@ -220,6 +220,7 @@ public final class ReplicaRepair {
         Log log = store.state().log();
         log.seal(damaged);
         long applied = store.state().appliedIndex();
+        log.archives().giveUpBefore(applied + 1);
         for (int i = 0; i < 2; i++) { // Twice, because the log is truncated up to the checkpoint before the last one.
             flush();
         }

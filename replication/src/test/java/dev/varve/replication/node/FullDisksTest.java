@@ -7,7 +7,11 @@ import dev.varve.commands.Command;
 import dev.varve.replication.messages.Commands;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.engine.DurableEntries;
+import dev.varve.storage.log.Log;
+import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Tag;
@@ -80,6 +84,43 @@ class FullDisksTest {
             assertThat(cluster.awaitLeader(null))
                     .as("nothing is gained by another one")
                     .isEqualTo(leader);
+        }
+    }
+
+    private static void ask(ServedStore node, long index) throws IOException {
+        DurableEntries entries = node.store().state().durableEntries();
+        node.store()
+                .state()
+                .log()
+                .archives()
+                .asked("backup", Objects.requireNonNull(entries.mark(index)), entries.lastIndex());
+    }
+
+    @Test
+    void smallDisksKeepTheEntriesOfAnArchiverUntilItHasThem() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.onDisksOf(32 << 20)) {
+            String leader = cluster.awaitLeader(null);
+            assertThat(put(cluster.node(leader), 0)).isTrue();
+            Log log = cluster.node(leader).store().state().log();
+            Log ofFollower = cluster.node(cluster.other(leader)).store().state().log();
+            long archived =
+                    cluster.node(leader).store().state().durableEntries().lastIndex();
+            ask(cluster.node(leader), archived);
+            ofFollower.archives().expect();
+            for (int i = 0; i < 60; i++) {
+                assertThat(put(cluster.node(leader), i)).isTrue();
+            }
+            for (Log each : List.of(log, ofFollower)) {
+                InProcessCluster.until(
+                        "Raft has dropped entries",
+                        () -> each.archives().delaysTruncation() || each.firstIndex() > archived + 1);
+                assertThat(each.firstIndex()).isLessThanOrEqualTo(archived + 1);
+            }
+
+            long last = cluster.node(leader).store().state().durableEntries().lastIndex();
+            ask(cluster.node(leader), archived);
+            ask(cluster.node(leader), last);
+            InProcessCluster.until("the log is truncated", () -> log.firstIndex() > archived + 30);
         }
     }
 

@@ -6,6 +6,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.engine.DurableEntries;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.log.ArchiveRetention;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -41,7 +42,7 @@ final class ArchiveLog {
         try {
             DurableEntries entries = state.durableEntries();
             long index = Math.min(from, entries.lastIndex());
-            DurableEntries.Mark mark = entries.mark(index);
+            ArchiveRetention.Mark mark = entries.mark(index);
             if (mark == null || (index < entries.lastIndex() && entries.sizeBytes(index + 1) < 0)) {
                 if (neededIndex() == Long.MAX_VALUE) { // The archive will continue at a new backup.
                     keepFrom(entries.lastIndex(), state);

@@ -6,10 +6,14 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.YieldingRate;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Slows backups while writers wait longer than usual for the fsyncs of the log. It follows the fsyncs also between
- * backups, and so knows their usual duration. Thread-safe.
+ * backups, and so knows their usual duration.
+ *
+ * <p>Writers cannot slow a backup below their own rate: as many bytes as they log are sent at the backup's full rate.
+ * Otherwise a backup under steady load would take longest when its hold fills the disk fastest. Thread-safe.
  */
 final class BackupRate implements StoreListener {
 
@@ -29,6 +33,8 @@ final class BackupRate implements StoreListener {
     /** The share of its rate that each backup gets now. */
     private final YieldingRate share;
 
+    private final AtomicLong loggedBytes = new AtomicLong();
+
     BackupRate(Ticker ticker) {
         this.ticker = ticker;
         this.share = new YieldingRate(ticker, LEAST, 1, LESS, FORGETS);
@@ -38,6 +44,7 @@ final class BackupRate implements StoreListener {
     public void synced(long nanos, int writes, long bytes) {
         if (writes > 0) {
             share.waited(nanos);
+            loggedBytes.addAndGet(bytes);
         }
     }
 
@@ -55,6 +62,10 @@ final class BackupRate implements StoreListener {
         @GuardedBy("this")
         private long nextNanos = ticker.nanos();
 
+        /** The logged bytes that earlier pieces have matched. */
+        @GuardedBy("this")
+        private long matchedBytes = loggedBytes.get();
+
         private Pace(long bytesPerSecond) {
             this.bytesPerSecond = bytesPerSecond;
         }
@@ -65,8 +76,12 @@ final class BackupRate implements StoreListener {
                 return 0;
             }
             long now = ticker.nanos();
-            long ahead = Math.max(nextNanos - now, -MADE_UP_NANOS)
-                    + (long) (bytes * 1e9 / (bytesPerSecond * share.bytesPerSecond()));
+            long logged = loggedBytes.get();
+            matchedBytes = Math.max(matchedBytes, logged - bytesPerSecond); // Old writes do not count.
+            long matched = Math.min(bytes, logged - matchedBytes);
+            matchedBytes += matched;
+            double weighted = matched + (bytes - matched) / share.bytesPerSecond();
+            long ahead = Math.max(nextNanos - now, -MADE_UP_NANOS) + (long) (weighted * 1e9 / bytesPerSecond);
             nextNanos = now + ahead;
             return Math.max(0, ahead);
         }

@@ -40,4 +40,24 @@ class BackupRateTest {
 
         assertThat(send(pace, () -> 0)).isCloseTo(1.75, within(0.05));
     }
+
+    @Test
+    void writersCannotSlowABackupBelowTheirOwnRate() {
+        BackupRate.Pace pace = rate.pace(32 * MIB);
+        var _ = send(pace, () -> 1_000_000);
+        var _ = send(pace, () -> 5_000_000);
+        assertThat(sendBesideWriters(pace, 24)).isBetween(24.0, 28.0);
+        assertThat(sendBesideWriters(pace, 100)).isCloseTo(32, within(0.5));
+    }
+
+    /** Sends 64 MiB while writers log so many MiB a second and wait long. Returns the MiB a second. */
+    private double sendBesideWriters(BackupRate.Pace pace, int mebibytes) {
+        long begin = nanos;
+        for (int i = 0; i < 1024; i++) {
+            long delay = pace.sent(MIB / 16);
+            nanos += delay;
+            rate.synced(5_000_000, 1, (long) (delay / 1e9 * mebibytes * MIB));
+        }
+        return 64 / ((nanos - begin) / 1e9);
+    }
 }

@@ -1,6 +1,7 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.log.ArchiveRetention.Mark;
 import dev.varve.storage.log.EntryScanner;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
@@ -26,9 +27,6 @@ public final class DurableEntries {
     private final ReplayStart checkpoint;
     private final long lastIndex;
 
-    /** Identifies an entry. Index and term are not enough: a server that was reset to an old copy uses both again. */
-    public record Mark(long index, long term, long timeMicros) {}
-
     /** Fsyncs the log if writes with the durability {@code accepted} are not on the device yet. */
     DurableEntries(Log log, VersionSet versions, Applier applier, ReplayStart checkpoint) throws IOException {
         this.log = log;
@@ -47,16 +45,20 @@ public final class DurableEntries {
         return lastIndex;
     }
 
-    /** Returns the mark of an entry, or of index 0; null if neither the log nor the checkpoint has it. */
+    /** Returns the mark of an entry, or of index 0; null if it is no longer known. */
     public @Nullable Mark mark(long index) throws IOException {
         if (index == 0) {
             return new Mark(0, 0, 0);
         }
         if (index == checkpoint.appliedIndex()) {
-            return new Mark(index, checkpoint.appliedTerm(), checkpoint.timeMicros());
+            return markOf(checkpoint);
         }
         RecordHeader header = reading(index, () -> scanner.move(index, lastIndex));
-        return header == null ? null : new Mark(index, header.term(), header.timeMicros());
+        return header == null ? log.archives().mark(index) : new Mark(index, header.term(), header.timeMicros());
+    }
+
+    static Mark markOf(ReplayStart checkpoint) {
+        return new Mark(checkpoint.appliedIndex(), checkpoint.appliedTerm(), checkpoint.timeMicros());
     }
 
     /** Returns the size of an entry's record, without reading its payload; -1 if the log no longer has the entry. */

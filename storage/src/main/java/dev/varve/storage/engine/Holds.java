@@ -107,9 +107,21 @@ final class Holds implements AutoCloseable {
             } else if (hold.forBackup && hold.files.idleNanos() >= IDLE_NANOS) {
                 withdraw(hold, "it was not used for five minutes");
             } else if (hold.forBackup && lacksRoom()) {
-                withdraw(hold, NO_ROOM);
+                makeRoom(hold);
             }
         });
+    }
+
+    /** Under steady overwrites, most of the held files are soon deleted. Those that were sent need not stay. */
+    private void makeRoom(Hold hold) {
+        try {
+            hold.files.releaseFinished();
+        } catch (IOException e) {
+            logger.warn("cannot remove a held file: {}", e.getMessage());
+        }
+        if (lacksRoom()) {
+            withdraw(hold, NO_ROOM);
+        }
     }
 
     private static void withdraw(Hold hold, String reason) {

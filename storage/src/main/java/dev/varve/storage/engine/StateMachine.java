@@ -162,7 +162,7 @@ public final class StateMachine implements Closeable {
                     () -> {
                         holds.look();
                         flushDeletes();
-                        upkeep.releaseTruncated(log, () -> lastCheckpoint().appliedIndex());
+                        upkeep.releaseTruncated(log, lastCheckpoint());
                         idleFlush.look();
                         idleShrink.look();
                         idleCache.look();

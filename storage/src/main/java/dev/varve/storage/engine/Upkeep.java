@@ -2,9 +2,9 @@ package dev.varve.storage.engine;
 
 import dev.varve.storage.log.Log;
 import dev.varve.storage.maintenance.Background;
+import dev.varve.storage.manifest.ReplayStart;
 import dev.varve.storage.versions.Applier;
 import java.io.IOException;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,11 +81,12 @@ final class Upkeep implements AutoCloseable {
      * truncated after a flush, and no other flush may follow. Nor does one follow when a reader of changes is closed,
      * or the disk fills up. For one thread.
      *
-     * @param checkpointIndex the last entry that the tables hold
+     * @param checkpoint the last entry that the tables hold
      */
-    void releaseTruncated(Log log, LongSupplier checkpointIndex) {
+    void releaseTruncated(Log log, ReplayStart checkpoint) {
+        log.archives().look(log, DurableEntries.markOf(checkpoint));
         if (log.retention().isActive()) {
-            log.retention().truncate(log, checkpointIndex.getAsLong());
+            log.retention().truncate(log, checkpoint.appliedIndex());
         }
         long first = log.firstIndex();
         if (first != releasedTo || log.space().diskFull()) {

@@ -15,8 +15,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -31,16 +35,25 @@ public final class HeldFiles implements Closeable {
     private final Path directory;
     private final ShippedState contents;
     private final Map<FileName, Long> modifiedMicros;
+    private final Map<FileName, Long> sizes;
 
     private volatile long usedNanos;
 
     /** Why the hold has ended; null while it lasts. Written under this. */
     private volatile @Nullable String ended;
 
-    /** The file that was read last, which is usually read next. This and the following field are guarded by this. */
+    /** The file that was read last, which is usually read next. This and the following fields are guarded by this. */
     private @Nullable StoreFile open;
 
     private @Nullable FileName openName;
+
+    /** True if the open file was read to its end. */
+    private boolean openIsRead;
+
+    /** The files that were read to their end before the reader turned to another one, and still have a link. */
+    private final Set<FileName> finished = new HashSet<>();
+
+    private final Set<FileName> released = new HashSet<>();
 
     /** The hold has ended, so its files cannot be read. */
     public static final class EndedException extends IOException {
@@ -66,6 +79,7 @@ public final class HeldFiles implements Closeable {
         this.directory = directory;
         this.contents = contents;
         this.modifiedMicros = modifiedMicros;
+        this.sizes = contents.files().stream().collect(Collectors.toMap(ShippedFile::name, ShippedFile::sizeBytes));
         this.usedNanos = environment.ticker().nanos();
     }
 
@@ -169,13 +183,17 @@ public final class HeldFiles implements Closeable {
         if (file.read(piece, offset) < bytes) {
             throw new IOException(name + " shrank while it was being read");
         }
+        openIsRead = offset + bytes >= file.size();
         return piece.array();
     }
 
     /** Like the other method, but reads into a buffer. Returns the number of bytes, 0 at the end of the file. */
     public synchronized int read(FileName name, long offset, ByteBuffer target) throws IOException {
         use();
-        return open(name).read(target, offset);
+        StoreFile file = open(name);
+        int bytes = file.read(target, offset);
+        openIsRead = offset + bytes >= Objects.requireNonNull(sizes.get(name));
+        return bytes;
     }
 
     /**
@@ -209,6 +227,13 @@ public final class HeldFiles implements Closeable {
         if (last != null && name.equals(openName)) {
             return last;
         }
+        if (released.contains(name)) {
+            throw new EndedException("the disk is nearly full, and " + name + " was already sent");
+        }
+        if (openIsRead && openName != null) {
+            finished.add(openName);
+        }
+        finished.remove(name);
         closeFile();
         StoreFile next = environment.files().openForRead(directory.resolve(name.toString()));
         open = next;
@@ -220,8 +245,18 @@ public final class HeldFiles implements Closeable {
         StoreFile last = open;
         open = null;
         openName = null;
+        openIsRead = false;
         if (last != null) {
             last.close();
+        }
+    }
+
+    /** Removes the links of the files that the reader is done with. It cannot read these files again. */
+    public synchronized void releaseFinished() throws IOException {
+        for (FileName name : ended == null ? List.copyOf(finished) : List.<FileName>of()) {
+            finished.remove(name);
+            released.add(name);
+            environment.files().delete(directory.resolve(name.toString()));
         }
     }
 

@@ -6,22 +6,25 @@ import java.util.function.LongSupplier;
 
 /**
  * Decides how much of its log a single node keeps behind its checkpoint, for those who follow its changes: the last 64
- * MiB, and more for open readers that are behind. A disk that fills outranks both. Thread-safe.
+ * MiB, and more for open readers and archivers that are behind. A disk that fills outranks all but the archivers that
+ * keep up. Thread-safe.
  */
 public final class ChangeRetention {
 
     private static final long USUAL_BYTES = 64L << 20;
 
-    /** With space for less log than this, nothing is kept. Equals two usual segments. */
+    /** With space for less log than this, little is kept. Equals two usual segments. */
     private static final long LEAST_ROOM_BYTES = 128L << 20;
 
     private final long mostBytes;
+    private final ArchiveRetention archives;
 
     /** The next entry of each open reader. */
     private final Set<LongSupplier> readers = ConcurrentHashMap.newKeySet();
 
     /** @param mostBytes the approximate limit; 0 to keep nothing */
-    ChangeRetention(long mostBytes) {
+    ChangeRetention(long mostBytes, ArchiveRetention archives) {
+        this.archives = archives;
         this.mostBytes = mostBytes;
     }
 
@@ -49,11 +52,15 @@ public final class ChangeRetention {
     }
 
     private long firstKept(Log log) {
-        if (mostBytes == 0 || log.space().room() < LEAST_ROOM_BYTES) {
+        if (mostBytes == 0) {
             return Long.MAX_VALUE;
         }
+        if (log.space().room() < LEAST_ROOM_BYTES) {
+            long needed = archives.firstOfThoseThatKeepUp();
+            return needed == Long.MAX_VALUE ? needed : Math.max(needed, log.firstOfLast(mostBytes));
+        }
         long usual = log.firstOfLast(Math.min(mostBytes, USUAL_BYTES));
-        long read = Long.MAX_VALUE;
+        long read = archives.firstOfAll();
         for (LongSupplier reader : readers) {
             read = Math.min(read, reader.getAsLong());
         }

@@ -35,6 +35,7 @@ public final class Log implements Closeable {
     private final RecoveredLog recovered;
     private final EntryReader reader;
     private final ChangeRetention retention;
+    private final ArchiveRetention archives;
     private final LogSpace space;
 
     /** The state after the last appended record. Guarded by the append lock. */
@@ -68,7 +69,8 @@ public final class Log implements Closeable {
     private Log(LogConfig config, SegmentSet segments, LogStart start, Replay replay) throws IOException {
         this.segments = segments;
         this.reader = new EntryReader(segments, entries);
-        this.retention = new ChangeRetention(config.changeBytes());
+        this.archives = new ArchiveRetention(config.ticker());
+        this.retention = new ChangeRetention(config.changeBytes(), archives);
         this.allocator = new SegmentAllocator(
                 config.files(),
                 config.directory(),
@@ -444,6 +446,11 @@ public final class Log implements Closeable {
     /** Decides what a single node keeps for those who follow its changes. */
     public ChangeRetention retention() {
         return retention;
+    }
+
+    /** Decides what a node keeps for archivers. */
+    public ArchiveRetention archives() {
+        return archives;
     }
 
     /** Returns the number of the oldest segment with an entry that can be read by its index, or -1 if there is none. */
