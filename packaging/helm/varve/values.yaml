@@ -80,6 +80,7 @@ backup:
   # The time between two backups. The log is archived all the time.
   every: 24h
   # Every moment of this period stays restorable, and older backups are deleted. Empty deletes nothing.
+  # Give months in days, such as 180d: the unit m means minutes.
   keep: 30d
   # The incarnation that a restore has printed.
   accept: ""
