@@ -150,23 +150,45 @@ groups:
 
   - name: varve-backups
     rules:
+      # An old backup is enough while the log archive continues it.
       - alert: VarveBackupTooOld
         expr: |
-          time() - max by (job) (max_over_time(varve_backup_timestamp_seconds[1d])) > 26 * 3600
-          or (count by (job) (varve_build_info) unless on (job) max_over_time(varve_backup_timestamp_seconds[1d]))
+          (
+            time() - max by (job, repository) (varve_repository_backup_timestamp_seconds) > 26 * 3600
+            unless time() - max by (job, repository) (varve_repository_archive_timestamp_seconds)
+              <= max by (job, repository) (varve_repository_archive_age_limit_seconds)
+          )
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_backup_timestamp_seconds)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has reported no backup of the last 26 hours."
+          summary: "{{ $labels.job }} has reported no backup of the last 26 hours. {{ $labels.repository }}"
           manual: docs/operations/monitoring.md#backups
 
-      # Only `varve backup run` archives the log. Remove this alarm if you use `varve backup create`.
+      # Only `varve backup run` archives the log. Remove the last line of `expr` if you use `varve backup create`.
       - alert: VarveArchiveTooOld
         expr: |
-          time() - max by (job) (max_over_time(varve_archive_timestamp_seconds[1d])) > 300
-          or (count by (job) (varve_build_info) unless on (job) max_over_time(varve_archive_timestamp_seconds[1d]))
+          time() - max by (job, repository) (varve_repository_archive_timestamp_seconds)
+            > max by (job, repository) (varve_repository_archive_age_limit_seconds)
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has not archived its log for 5 minutes."
+          summary: "{{ $labels.job }} has not archived its log for 5 minutes or more. {{ $labels.repository }}"
+          manual: docs/operations/monitoring.md#backups
+
+      - alert: VarveBackupFails
+        expr: max by (job, repository, task) (varve_repository_failing) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.task }} of {{ $labels.job }} in {{ $labels.repository }} fails."
+          manual: docs/operations/monitoring.md#backups
+
+      - alert: VarveDrillFailed
+        expr: max by (job, repository) (varve_repository_drill_failed) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last drill could not restore {{ $labels.job }} from {{ $labels.repository }}."
           manual: docs/operations/monitoring.md#backups

@@ -26,8 +26,18 @@ tests:
       - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 0x120}
       - {series: 'varve_certificate_expires_seconds{job="kv", instance="a", port="http"}', values: 1300000-60x120}
       - {series: 'varve_secret_expires_seconds{job="kv", instance="a"}', values: 700000-60x120}
-      - {series: 'varve_backup_timestamp_seconds{job="kv", instance="a"}', values: 0x30} # Lost in a restart.
-      - {series: 'varve_archive_timestamp_seconds{job="kv", instance="a"}', values: 0+60x120}
+      - series: 'varve_repository_backup_timestamp_seconds{job="kv", instance="a", repository="/a"}'
+        values: -90000x120 # The archive continues it.
+      - series: 'varve_repository_archive_timestamp_seconds{job="kv", instance="a", repository="/a"}'
+        values: 0+60x120
+      - series: 'varve_repository_archive_age_limit_seconds{job="kv", instance="a", repository="/a"}'
+        values: 300x120
+      - series: 'varve_repository_archive_timestamp_seconds{job="kv", instance="a", repository="/slow"}'
+        values: -3000+60x120 # With --interval 30m.
+      - series: 'varve_repository_archive_age_limit_seconds{job="kv", instance="a", repository="/slow"}'
+        values: 3660x120
+      - series: 'varve_repository_failing{job="kv", instance="a", repository="/a", task="archive"}'
+        values: 0x60 1 0x59 # One election.
     promql_expr_test:
       - {expr: 'max_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
 
@@ -56,8 +66,22 @@ tests:
       - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 7x120}
       - {series: 'varve_certificate_expires_seconds{job="kv", instance="a", port="http"}', values: 1200000-60x120}
       - {series: 'varve_secret_expires_seconds{job="kv", instance="a"}', values: 600000-60x120}
-      - {series: 'varve_backup_timestamp_seconds{job="kv", instance="a"}', values: -90000x120}
-      - {series: 'varve_archive_timestamp_seconds{job="kv", instance="a"}', values: 0+60x100 6000x20}
+      - series: 'varve_repository_backup_timestamp_seconds{job="kv", instance="a", repository="/a"}'
+        values: -90000x120
+      - series: 'varve_repository_archive_timestamp_seconds{job="kv", instance="a", repository="/a"}'
+        values: 0+60x100 6000x20
+      - series: 'varve_repository_archive_age_limit_seconds{job="kv", instance="a", repository="/a"}'
+        values: 300x120
+      - series: 'varve_repository_backup_timestamp_seconds{job="kv", instance="a", repository="/live"}'
+        values: 0+60x120 # It must not hide the other one.
+      - series: 'varve_repository_archive_timestamp_seconds{job="kv", instance="a", repository="/live"}'
+        values: 0+60x120
+      - series: 'varve_repository_archive_age_limit_seconds{job="kv", instance="a", repository="/live"}'
+        values: 300x120
+      - series: 'varve_repository_failing{job="kv", instance="a", repository="/a", task="backup"}'
+        values: 1x120
+      - series: 'varve_repository_drill_failed{job="kv", instance="a", repository="/a"}'
+        values: 1x120
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2h
@@ -82,6 +106,8 @@ tests:
           - {labels: '{alertname="VarveSecretExpires"}', value: 1}
           - {labels: '{alertname="VarveBackupTooOld"}', value: 1}
           - {labels: '{alertname="VarveArchiveTooOld"}', value: 1}
+          - {labels: '{alertname="VarveBackupFails"}', value: 1}
+          - {labels: '{alertname="VarveDrillFailed"}', value: 1}
     alert_rule_test:
       - alertname: VarveDiskAlmostFull
         eval_time: 2h
@@ -109,7 +135,10 @@ tests:
     input_series:
       - {series: 'varve_build_info{job="saved", instance="a"}', values: 1x20}
       - {series: 'varve_build_info{job="saved", instance="b"}', values: 1x20}
-      - {series: 'varve_backup_timestamp_seconds{job="saved", instance="a"}', values: 0x20}
+      - series: 'varve_repository_backup_timestamp_seconds{job="saved", instance="a", repository="/a"}'
+        values: 0x20
+      - series: 'varve_repository_backup_timestamp_seconds{job="saved", instance="a", repository="/dropped"}'
+        values: -90000x10 stale
       - {series: 'varve_build_info{job="forgotten", instance="c"}', values: 1x20}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="VarveBackupTooOld", alertstate="firing"})

@@ -5,6 +5,7 @@ import dev.varve.commands.PendingCommand.Follower;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -18,6 +19,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -81,6 +83,8 @@ public final class WriteSequencer {
 
     /** Written under the lock. */
     private volatile Proposer proposer;
+
+    private volatile BiConsumer<Sender, List<KeyRange>> rangeDeletes = (sender, ranges) -> {};
 
     /** Whether the last command that could have a second quick run has missed its key in memory. Only a hint. */
     private volatile boolean missesKeys;
@@ -358,6 +362,9 @@ public final class WriteSequencer {
         if (write.failure == null) {
             requests.remember(write);
             expiry.committed(write.effects());
+            if (!write.deleted.isEmpty()) {
+                rangeDeletes.accept(write.command.sender(), write.deleted);
+            }
         } else if (write.failure.kind() == StoreException.Kind.DISK_FULL) {
             sweeper.diskIsFull();
         }
@@ -375,6 +382,11 @@ public final class WriteSequencer {
             Outbox.tell(write, write.outcome());
             settleWhatIsLeft();
         }
+    }
+
+    /** Sets who learns of each committed write that deletes ranges of keys. It must be quick, and must not throw. */
+    public void onRangeDelete(BiConsumer<Sender, List<KeyRange>> listener) {
+        rangeDeletes = listener;
     }
 
     // ---- Under the lock: decisions.

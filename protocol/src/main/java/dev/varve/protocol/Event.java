@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  * kind      action                                   subject              detail
- * election  first, again, handover, lost             the previous leader  the term
- * start     first, clean, unclean                                         the version
+ * election  first, again, handover, lost, none       the previous leader  the term
+ * start     first, clean, unclean, stop                                   the version
  * member    add, promote, remove                     the member
  * user      as in the audit log, such as user-add    the changed user
  * backup    made, failed, recovered, drill,          the repository       the backup's name, or the error
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * A newer server may have other kinds and actions, so show {@code message}.
  *
- * @param node the node on which it happened; for an election the new leader
+ * @param node the node on which it happened; for an election the new leader, or the node that knows none
  * @param user who did it; null if that is unknown, or hidden from the reader
  * @param subject null if the kind has none, or if it is hidden from the reader
  * @param range the keys that were deleted or restored; null for other events

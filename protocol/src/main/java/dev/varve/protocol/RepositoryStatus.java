@@ -22,7 +22,7 @@ import tools.jackson.core.JacksonException;
  * @param repository null for the reports of commands of 0.3.0, which name none
  * @param interval the time between the archiver's requests for the log; null if unknown
  * @param failures the last failure of each task
- * @param succeeded only in a report: the tasks whose last attempt succeeded, which ends their failures
+ * @param succeeded the tasks whose last attempt succeeded, which ends their failures
  * @param drill the last drill; null if there was none
  */
 public record RepositoryStatus(
@@ -39,6 +39,7 @@ public record RepositoryStatus(
     /** The most characters of a location, a host or an error. A server cuts longer ones. */
     public static final int TEXT_MAX = 500;
 
+    private static final Duration ARCHIVE_AGE_MAX = Duration.ofMinutes(5);
     private static final Duration INTERVAL_MAX = Duration.ofMinutes(30);
     private static final Pattern ID = Pattern.compile("[0-9a-f]{32}");
     private static final Pattern USER_INFO = Pattern.compile("(?<=://)[^/\\s]*@");
@@ -52,6 +53,13 @@ public record RepositoryStatus(
     /** Returns a status that has nothing but the progress. */
     public static RepositoryStatus of(@Nullable Place repository, BackupProgress progress) {
         return new RepositoryStatus(repository, progress, null, List.of(), List.of(), null);
+    }
+
+    /** Returns the age from which the archive counts as stopped. A report can take two intervals to show a write. */
+    public Duration archiveAgeMax() {
+        Duration needed =
+                interval == null ? Duration.ZERO : interval.multipliedBy(2).plusMinutes(1);
+        return needed.compareTo(ARCHIVE_AGE_MAX) > 0 ? needed : ARCHIVE_AGE_MAX;
     }
 
     /**

@@ -51,6 +51,7 @@ public final class Routes {
     public static final String USAGE = "/v1/admin/usage";
     public static final String FINDINGS = "/v1/admin/findings";
     public static final String EVENTS = "/v1/admin/events";
+    public static final String RESTORES = "/v1/admin/events/restores";
 
     // ---- The cluster ----
 

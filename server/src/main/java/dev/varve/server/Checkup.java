@@ -2,7 +2,7 @@ package dev.varve.server;
 
 import static dev.varve.protocol.Finding.Severity.ERROR;
 
-import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Finding;
@@ -119,7 +119,7 @@ public final class Checkup {
      * @param backups null if the server does not tell
      */
     public static FindingsReport ofOlderServer(
-            ClusterStatus status, List<DamageReport.Place> damage, @Nullable BackupProgress backups, Instant now) {
+            ClusterStatus status, List<DamageReport.Place> damage, @Nullable BackupOverview backups, Instant now) {
         List<Finding> found = new ArrayList<>(ClusterChecks.check(status, 0, now));
         found.addAll(StoreChecks.damage(status.node(), status.cluster() != null, damage));
         if (backups != null) {

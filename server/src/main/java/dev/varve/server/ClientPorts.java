@@ -24,6 +24,7 @@ import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.journal.Journal;
 import dev.varve.service.waits.WaitingMemory;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
@@ -133,15 +134,16 @@ final class ClientPorts {
     /**
      * Starts serving a store on all ports. Must be called only once.
      *
+     * @param journal is started here, and closed with the ports
      * @param more metrics besides those of the ports and the store
      */
-    void serve(ServedStore served, @Nullable String adminSecret, List<Gauge> more) {
+    void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
         LogSyncMetrics syncs = new LogSyncMetrics();
         served.addListener(syncs);
         loops.network().traffic().serve(served);
         Watches watches = new Watches(served, pool);
-        AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock());
-        BackupService backups = new BackupService(served, pool, audit, environment);
+        AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
+        BackupService backups = new BackupService(served, pool, audit, journal, environment);
         ClusterAdmin admin = new ClusterAdmin(served, audit);
         Waits waits = Waits.of(
                 served,
@@ -163,11 +165,13 @@ final class ClientPorts {
                 admin,
                 new UserAdmin(served, audit, environment.random()),
                 backups,
+                journal,
                 audit,
                 new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
                 insight.start(served, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings);
         services = present;
+        journal.start(served, admin.questions());
         boolean closed = options.closedWithoutUsers();
         AccessControl access = new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed);
         loops.network().connectionLimit().setHasUsers(() -> !access.ignoresSecrets());

@@ -14,6 +14,7 @@ import dev.varve.server.metrics.Gauge;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.resp.RespListener;
 import dev.varve.service.ReadPool;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -114,7 +115,8 @@ public final class VarveServer implements AutoCloseable {
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
         Scripts redis = scripts(options, environment);
-        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis);
+        Journal journal = new Journal(environment, options.data(), options.nodeId());
+        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis, journal.events());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
         ThreadShare share = new ThreadShare(options.readThreads());
@@ -136,7 +138,7 @@ public final class VarveServer implements AutoCloseable {
             List<Gauge> gauges = new ArrayList<>(certificates.gauges());
             gauges.add(new Gauge(
                     "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));
-            ports.serve(served, secret, gauges);
+            ports.serve(served, journal, secret, gauges);
             WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
             return new VarveServer(options, served, reads, ports, certificates, warmUp);
         } catch (Throwable e) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.ReadPool;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.Store;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.CallKind;
@@ -54,7 +55,7 @@ class ColdKeysTest {
         served = new StandaloneStore(store, "a", reads);
         ports = new ClientPorts(
                 options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
-        ports.serve(served, null, List.of());
+        ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 
     @AfterEach

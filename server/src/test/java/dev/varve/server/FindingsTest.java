@@ -250,7 +250,7 @@ class FindingsTest {
             machine("a").clockAhead = Duration.ofDays(2);
             assertThat(problems(http)).containsExactly("old-backup", "old-archive");
             machine("a").clockAhead = Duration.ofDays(9);
-            assertThat(problems(http)).containsExactly("old-backup", "unverified-backup");
+            assertThat(problems(http)).containsExactly("old-backup", "old-archive", "unverified-backup");
 
             reportBackups(http, made.plus(Duration.ofDays(9)), 1);
             assertThat(problems(http)).containsExactly("damaged-backup");
@@ -456,8 +456,6 @@ class FindingsTest {
                     "PUT /v1/backup/status",
                     "{\"backup\":\"" + old + "\",\"verified\":\"" + old + "\"}");
             awaitProblems(cluster.http("a"), "old-backup", "unverified-backup");
-            assertThat(send(cluster.http("a"), "GET /v1/backup/status", "").text())
-                    .doesNotContain(old);
             until(
                     "a has the status of b",
                     () -> BackupProgress.parse(send(cluster.http("a"), "GET /v1/backup/status?nodes=all", "")

@@ -9,6 +9,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.service.ReadPool;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -54,7 +55,7 @@ class ReplacedStoreTest {
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
         ClientPorts ports = new ClientPorts(
                 options, Environment.system(), pool, VarveServer.scripts(options, Environment.system()), null);
-        ports.serve(served, null, List.of());
+        ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         return ports;
     }
 

@@ -13,6 +13,7 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.net.Connection;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.service.ReadPool;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.io.Environment;
@@ -60,7 +61,7 @@ class SlowRequestsTest {
         served = new StandaloneStore(Store.open(directory, options.store(), environment), "a", reads);
         ports = new ClientPorts(
                 options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
-        ports.serve(served, null, List.of());
+        ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 
     @AfterEach

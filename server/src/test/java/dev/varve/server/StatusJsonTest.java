@@ -10,6 +10,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.service.ReadPool;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
@@ -56,7 +57,7 @@ class StatusJsonTest {
                 new ReadPool(reads, 10),
                 VarveServer.scripts(options, Environment.system()),
                 null);
-        ports.serve(served, null, List.of());
+        ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         client = new RawClient(ports.http().address());
     }
 

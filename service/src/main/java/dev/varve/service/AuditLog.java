@@ -26,6 +26,7 @@ public final class AuditLog {
 
     private final Supplier<String> node;
     private final InstantSource clock;
+    private final Listener listener;
 
     /** The first refusal of the present minute, without the end of its line; null if there is none. */
     @GuardedBy("this")
@@ -37,8 +38,19 @@ public final class AuditLog {
     /** When the line about the refusals is written; the largest number if there are none. */
     private volatile long dueMillis = Long.MAX_VALUE;
 
+    /** Learns of each task that succeeded. Must not block. */
+    @FunctionalInterface
+    public interface Listener {
+        void done(String user, String action, String target);
+    }
+
     /** @param node returns the name of this node */
     public AuditLog(Supplier<String> node, InstantSource clock) {
+        this(node, clock, (user, action, target) -> {});
+    }
+
+    public AuditLog(Supplier<String> node, InstantSource clock, Listener listener) {
+        this.listener = listener;
         this.node = node;
         this.clock = clock;
     }
@@ -59,6 +71,9 @@ public final class AuditLog {
             String user, @Nullable String address, String action, String target, @Nullable ServiceException failure) {
         String outcome = failure == null ? "ok" : label(failure.kind().name());
         logger.info("{}}", begin(user, address, action, target, outcome));
+        if (failure == null) {
+            listener.done(user, action, target);
+        }
     }
 
     /**

@@ -8,7 +8,7 @@ import dev.varve.cli.Failure;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ErrorCode;
@@ -107,7 +107,7 @@ final class RunningServer {
         return Checkup.ofOlderServer(
                 status,
                 damage.status() == OK ? DamageReport.parse(damage.text()).places() : List.of(),
-                backups.status() == OK ? BackupProgress.parse(backups.text()) : null,
+                backups.status() == OK ? BackupOverview.parse(backups.text()) : null,
                 Environment.system().wallClock().instant());
     }
 }

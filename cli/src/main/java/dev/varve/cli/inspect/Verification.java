@@ -436,6 +436,7 @@ final class Verification implements AutoCloseable {
             FileName parsed = FileName.parse(name).orElse(null);
             boolean known = name.equals(FileName.LOCK)
                     || name.equals(FileName.ADMIN_SECRET)
+                    || name.equals(FileName.JOURNAL)
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
                     || name.equals(FileName.HELD)

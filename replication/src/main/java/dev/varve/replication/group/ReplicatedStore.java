@@ -4,6 +4,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.StoredState;
@@ -19,13 +20,16 @@ import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.io.Environment;
+import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -245,6 +249,11 @@ public final class ReplicatedStore {
             case LEASE -> leaseRounds.await(deadlineNanos, callback);
             case LINEARIZABLE -> rounds.await(deadlineNanos, callback);
         }
+    }
+
+    /** See {@link WriteSequencer#onRangeDelete}. */
+    public void onRangeDelete(BiConsumer<Sender, List<KeyRange>> listener) {
+        sequencer.onRangeDelete(listener);
     }
 
     /** Returns what hides overdue keys from readers. */

@@ -13,8 +13,13 @@ import java.util.function.Supplier;
  *     does not know counts as the highest one that it knows
  * @param certificates returns the certificates in use, which change when they are renewed; called on any thread
  * @param decoder reads the operations of higher modules that other nodes forward
+ * @param observer learns of elections and of deletes of ranges
  */
-public record NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates, EncodedOperation.Decoder decoder) {
+public record NodeProfile(
+        int maxLevel,
+        Supplier<List<Certificate>> certificates,
+        EncodedOperation.Decoder decoder,
+        NodeObserver observer) {
 
     /** No limit of the level, and no certificate. */
     public static final NodeProfile DEFAULT =
@@ -30,6 +35,11 @@ public record NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates
 
     public NodeProfile {
         maxLevel = Math.min(maxLevel, ClusterLevel.HIGHEST);
+    }
+
+    /** Creates a profile without an observer. */
+    public NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates, EncodedOperation.Decoder decoder) {
+        this(maxLevel, certificates, decoder, NodeObserver.NONE);
     }
 
     /** Returns whether {@link #maxLevel} forbids a level that this version can read. */

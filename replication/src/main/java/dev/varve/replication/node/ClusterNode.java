@@ -151,6 +151,7 @@ final class ClusterNode implements ServedStore {
                 known,
                 options.profile().decoder(),
                 coldReads);
+        replicated.onRangeDelete(options.profile().observer()::deleted);
         this.users = new ClusterUsers(
                 replica,
                 known,
@@ -271,6 +272,10 @@ final class ClusterNode implements ServedStore {
         /** How often this node has begun to lead, or continued in the same term. */
         private int begins;
 
+        private long electedTerm;
+        private @Nullable String leader;
+        private @Nullable String previousLeader;
+
         /** Handles the earlier events. Called once the node is complete. */
         synchronized void begin() {
             begun = true;
@@ -285,6 +290,10 @@ final class ClusterNode implements ServedStore {
 
         /** Accepts writes once cluster time is set, if this node still leads then. */
         private void lead(long newTerm) {
+            if (electedTerm != newTerm) {
+                electedTerm = newTerm;
+                options.profile().observer().elected(newTerm, previousLeader, replica.wasHandedOver(newTerm));
+            }
             int begin = ++begins;
             members.leading(newTerm, () -> {
                 synchronized (this) {
@@ -313,6 +322,8 @@ final class ClusterNode implements ServedStore {
 
         @Override
         public synchronized void leader(String node) {
+            previousLeader = leader;
+            leader = node;
             if (begun) {
                 members.ledBy(node);
                 replicated.ledBy(node);

@@ -57,6 +57,7 @@ public final class StandaloneStore implements ServedStore {
         this.environment = store.state().environment();
         this.node = node;
         this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
+        sequencer.sequencer().onRangeDelete(profile.observer()::deleted);
         this.commandLevel =
                 new CommandLevel(this::requireLevel, () -> store.state().clusterLevel());
         this.users = new LocalUsers(sequencer);

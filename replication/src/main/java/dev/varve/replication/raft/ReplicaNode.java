@@ -8,6 +8,9 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.ProtobufMsgFactory;
+import com.alipay.sofa.jraft.rpc.RaftServerService;
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.impl.PingRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.AppendEntriesRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.InstallSnapshotRequestProcessor;
@@ -15,6 +18,7 @@ import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
+import com.google.protobuf.Message;
 import dev.varve.replication.transport.NettyRpcServer;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -97,6 +101,9 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** True if the node founded its group, or if its log had the entry that made it a member when it started. */
     private volatile boolean startedAsMember;
+
+    /** The term of the last election that a leader has asked this node to begin. */
+    private volatile long handedOverTerm;
 
     /** Receives the events of a member, one call after the other. Must not block. */
     public interface Listener {
@@ -294,10 +301,22 @@ public final class ReplicaNode implements AutoCloseable {
         server.registerConnectionClosedEventListener(appends);
         server.registerProcessor(appends);
         server.registerProcessor(new RequestVoteRequestProcessor(votes));
-        server.registerProcessor(new TimeoutNowRequestProcessor(votes));
+        server.registerProcessor(new TimeoutNowRequestProcessor(votes) {
+            @Override
+            public Message processRequest0(
+                    RaftServerService service, TimeoutNowRequest request, RpcRequestClosure done) {
+                handedOverTerm = request.getTerm() + 1;
+                return super.processRequest0(service, request, done);
+            }
+        });
         server.registerProcessor(new ReadIndexRequestProcessor(null));
         server.registerProcessor(new InstallSnapshotRequestProcessor(null));
         server.registerProcessor(new PingRequestProcessor(Runnable::run));
+    }
+
+    /** Returns whether the leader of the term before this one asked this node to take over. */
+    public boolean wasHandedOver(long term) {
+        return handedOverTerm == term;
     }
 
     /** Returns the founders, used only while the log is empty. A store that founds a group has voted for itself. */

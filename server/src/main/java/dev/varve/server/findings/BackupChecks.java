@@ -4,105 +4,190 @@ import static dev.varve.protocol.Finding.Severity.ERROR;
 import static dev.varve.protocol.Finding.Severity.NOTE;
 import static dev.varve.protocol.Finding.Severity.WARNING;
 
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.Finding;
+import dev.varve.protocol.RepositoryStatus;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
-/** Checks what {@code varve backup} has reported. */
+/** Checks what {@code varve backup} has reported, for each repository alone. The shipped alarms have the same rules. */
 public final class BackupChecks {
 
     /** A nightly backup, and two hours to make it. */
     private static final Duration BACKUP_AGE_MAX = Duration.ofHours(26);
 
-    /** Twice the longest {@code --interval}. */
-    private static final Duration ARCHIVE_AGE_MAX = Duration.ofHours(1);
-
-    /** After this time, an archive has probably been stopped on purpose. */
-    private static final Duration ARCHIVE_ENDED = Duration.ofDays(7);
-
     /** A weekly verification, and a day to make it. */
     private static final Duration VERIFICATION_AGE_MAX = Duration.ofDays(8);
 
-    private static final String VERIFY = "'varve backup verify REPOSITORY' and then 'varve backup report REPOSITORY'";
+    /** An election makes the archive fail for a moment. */
+    private static final Duration ARCHIVE_FAILURE_MIN = Duration.ofMinutes(1);
 
-    private BackupChecks() {}
+    /** A word that a shell takes as it is. */
+    private static final Pattern PLAIN = Pattern.compile("[\\w/][\\w/:.@+-]*");
 
-    /** Checks a progress, or its {@linkplain BackupProgress#summary summary}. */
-    public static List<Finding> check(BackupProgress progress, Instant now) {
-        Instant backup = progress.backup();
-        if (backup == null) {
+    private final RepositoryStatus status;
+    private final Instant now;
+
+    /** Such as " in /mnt/backups"; empty for an unnamed repository. */
+    private final String where;
+
+    private final String location;
+    private final String drop;
+    private final List<Finding> found = new ArrayList<>();
+
+    private BackupChecks(RepositoryStatus status, String name, Instant now) {
+        RepositoryStatus.Place place = status.repository();
+        this.status = status;
+        this.now = now;
+        this.where = place == null ? "" : " in " + name;
+        this.location = place == null ? "REPOSITORY" : word(place.location(), "REPOSITORY");
+        this.drop = " If it was given up, run 'varve backup drop " + word(name, "NAME") + "'.";
+    }
+
+    /** Users paste remedies into a shell, and any user who may back up chooses the location. */
+    private static String word(String text, String placeholder) {
+        return PLAIN.matcher(text).matches() ? text : placeholder;
+    }
+
+    public static List<Finding> check(BackupOverview overview, Instant now) {
+        if (overview.repositories().isEmpty()) {
             return List.of(new Finding(
                     "no-backup",
                     NOTE,
                     null,
-                    "No backup has been reported since the start.",
+                    "No backup has been reported.",
                     "Make one with 'varve backup create REPOSITORY'. If there are backups, run 'varve backup report"
                             + " REPOSITORY'."));
         }
-        List<Finding> found = new ArrayList<>(age(backup, progress, now));
-        Integer damaged = progress.damagedObjects();
-        if (damaged != null && damaged > 0) {
-            found.add(new Finding(
-                    "damaged-backup",
-                    ERROR,
-                    null,
-                    "The last verification of the backups found " + Words.count(damaged, "object")
-                            + " damaged or missing.",
-                    "Run 'varve backup create REPOSITORY', which copies them again. After that, run " + VERIFY + "."));
+        return overview.repositories().stream()
+                .flatMap(status -> new BackupChecks(status, overview.name(status), now).check().stream())
+                .toList();
+    }
+
+    private List<Finding> check() {
+        failures();
+        Instant backup = status.progress().backup();
+        if (backup == null) {
+            add("no-backup", WARNING, "There is no backup" + where + ".", "Run " + command("create") + "." + drop);
         } else {
-            found.addAll(verification(backup, progress, now));
+            age(backup);
+            verification(backup);
         }
+        drill();
         return found;
+    }
+
+    private void failures() {
+        for (RepositoryStatus.Failure failure : status.failures()) {
+            Duration age = Duration.between(failure.time(), now);
+            if (failure.ended() == null
+                    && (!failure.task().equals("archive") || age.compareTo(ARCHIVE_FAILURE_MIN) > 0)) {
+                add(
+                        "failed-backup",
+                        WARNING,
+                        "The " + failure.task() + where + " has been failing for " + length(age) + ": "
+                                + Words.stopped(failure.message()),
+                        "Remove the cause. The warning ends with the next success." + drop);
+            }
+        }
     }
 
     /** An old backup is enough while the log archive continues it. */
-    private static List<Finding> age(Instant backup, BackupProgress progress, Instant now) {
-        Instant archive = progress.archive();
+    private void age(Instant backup) {
+        Instant archive = status.progress().archive();
         Duration archiveAge = archive == null ? null : Duration.between(archive, now);
-        if (archiveAge != null && archiveAge.compareTo(ARCHIVE_AGE_MAX) <= 0) {
-            return List.of();
+        if (archiveAge != null && archiveAge.compareTo(status.archiveAgeMax()) <= 0) {
+            return;
         }
-        List<Finding> found = new ArrayList<>();
         Duration age = Duration.between(backup, now);
         if (age.compareTo(BACKUP_AGE_MAX) > 0) {
-            found.add(new Finding(
+            add(
                     "old-backup",
                     WARNING,
-                    null,
-                    "The newest backup is " + Words.length(age) + " old.",
-                    "Run 'varve backup create REPOSITORY', and read the output of the job that should have done so."));
+                    "The newest backup" + where + " is " + length(age) + " old.",
+                    "Run " + command("create") + ", and read the output of the job that should have done so." + drop);
         }
         if (archiveAge != null) {
-            found.add(new Finding(
+            add(
                     "old-archive",
-                    archiveAge.compareTo(ARCHIVE_ENDED) > 0 ? NOTE : WARNING,
-                    null,
-                    "The log archive lacks the writes of the last " + Words.length(archiveAge) + ".",
-                    "Start 'varve backup run REPOSITORY'. If it runs, its output names the cause."));
+                    WARNING,
+                    "The log archive" + where + " lacks the writes of the last " + length(archiveAge) + ".",
+                    "Start " + command("run") + ". If it runs, its output names the cause." + drop);
         }
-        return found;
     }
 
-    private static List<Finding> verification(Instant backup, BackupProgress progress, Instant now) {
+    private void verification(Instant backup) {
+        BackupProgress progress = status.progress();
+        String verify = command("verify") + " and then " + command("report");
+        Integer damaged = progress.damagedObjects();
+        if (damaged != null && damaged > 0) {
+            add(
+                    "damaged-backup",
+                    ERROR,
+                    "The last verification of the backups" + where + " found " + Words.count(damaged, "object")
+                            + " damaged or missing.",
+                    "Run " + command("create") + ", which copies them again. After that, run " + verify + ".");
+            return;
+        }
         Instant verified = progress.verified();
         Instant oldest = progress.periods().isEmpty()
                 ? backup
                 : progress.periods().getFirst().from();
         Duration age = Duration.between(verified == null ? oldest : verified, now);
         boolean due = age.compareTo(VERIFICATION_AGE_MAX) > 0;
-        if (verified != null && !due) {
-            return List.of();
+        if (verified == null || due) {
+            add(
+                    "unverified-backup",
+                    due ? WARNING : NOTE,
+                    "The backups" + where
+                            + (verified == null
+                                    ? " have never been verified."
+                                    : " were last verified " + length(age) + " ago."),
+                    "Once a week, run " + verify + ".");
         }
-        return List.of(new Finding(
-                "unverified-backup",
-                due ? WARNING : NOTE,
-                null,
-                verified == null
-                        ? "The backups have never been verified."
-                        : "The backups were last verified " + Words.length(age) + " ago.",
-                "Once a week, run " + VERIFY + "."));
+    }
+
+    private void drill() {
+        RepositoryStatus.Drill drill = status.drill();
+        if (drill == null) {
+            return;
+        }
+        String subject =
+                "The last drill of the backups" + where + ", " + length(Duration.between(drill.time(), now)) + " ago,";
+        String again = command("verify --restore");
+        String error = drill.error();
+        Instant moment = drill.moment();
+        if (error != null) {
+            add(
+                    "failed-drill",
+                    WARNING,
+                    subject + " failed: " + Words.stopped(error),
+                    "Remove the cause, or make a new backup. Then run " + again + ".");
+        } else {
+            add(
+                    "last-drill",
+                    NOTE,
+                    subject + " restored " + (moment == null ? "them" : moment.truncatedTo(ChronoUnit.SECONDS)) + " in "
+                            + length(drill.duration().plusMillis(999)) + ".",
+                    "Repeat it with " + again + " as the data grow.");
+        }
+    }
+
+    /** The clock of a command may be ahead. */
+    private static String length(Duration time) {
+        return Words.length(time.isNegative() ? Duration.ZERO : time);
+    }
+
+    private String command(String name) {
+        return "'varve backup " + name + " " + location + "'";
+    }
+
+    private void add(String id, Finding.Severity severity, String message, String remedy) {
+        found.add(new Finding(id, severity, null, message, remedy));
     }
 }

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.UserTable;
-import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
@@ -140,7 +140,7 @@ public final class Findings {
         var _ = own().thenCompose(own -> allNodes
                         ? withOthers(own)
                         : CompletableFuture.completedFuture(
-                                merge(own, Questions.Answers.NONE, backups.progress(), clock.instant())))
+                                merge(own, Questions.Answers.NONE, backups.overview(), clock.instant())))
                 .whenComplete((report, failure) -> {
                     var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
                 });
@@ -167,7 +167,7 @@ public final class Findings {
                                 ? CompletableFuture.completedFuture(first)
                                 : askOthers())
                 .thenCombine(
-                        backups.progressOfAll(admin.questions(), true),
+                        backups.overviewOfAll(admin.questions()),
                         (others, progress) -> merge(own, others, progress, asked));
     }
 
@@ -175,7 +175,7 @@ public final class Findings {
         return admin.questions().askEach(Questions.Topic.FINDINGS, new byte[0]).toCompletableFuture();
     }
 
-    private FindingsReport merge(FindingsReport own, Questions.Answers others, BackupProgress progress, Instant asked) {
+    private FindingsReport merge(FindingsReport own, Questions.Answers others, BackupOverview progress, Instant asked) {
         Instant now = clock.instant();
         ClusterStatus status = admin.status();
         List<Finding> found = new ArrayList<>(ClusterChecks.check(status, commits.overdue(), now));

@@ -15,6 +15,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.backup.BackupBody;
 import dev.varve.service.backup.BackupService;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -38,7 +39,9 @@ final class BackupEndpoints {
             Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
                     .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
             change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
-                    .only(QueryParameters.TIMEOUT));
+                    .only(QueryParameters.TIMEOUT),
+            Endpoint.task(Routes.BACKUP_STATUS, "DELETE", BackupEndpoints::drop)
+                    .only(QueryParameters.REPOSITORY, QueryParameters.TIMEOUT));
 
     private BackupEndpoints() {}
 
@@ -139,17 +142,26 @@ final class BackupEndpoints {
                     connection,
                     request,
                     allNodes
-                            ? backups.progressOfAll(connection.server().admin().questions(), false)
-                            : CompletableFuture.completedFuture(backups.progress()),
+                            ? backups.overviewOfAll(connection.server().admin().questions())
+                            : CompletableFuture.completedFuture(backups.overview()),
                     progress -> connection.json(request, AnswerWriter.utf8(progress.toJson())),
                     unwanted -> {});
         };
     }
 
     private static void report(HttpConnection connection, Request request, byte[] body) {
-        backups(connection)
-                .report(request.caller(), RepositoryStatus.parseBody(body).progress());
+        backups(connection).report(request.caller(), RepositoryStatus.parseBody(body));
         connection.noContent(request);
+    }
+
+    private static Endpoint.Handler drop(Parameters parameters) {
+        String name = new String(parameters.query().required(QueryParameters.REPOSITORY), StandardCharsets.UTF_8);
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                backups(connection).drop(request.caller(), name),
+                done -> connection.noContent(request),
+                unwanted -> {});
     }
 
     /**

@@ -29,6 +29,7 @@ final class Endpoints {
                     WatchHandler.ENDPOINTS,
                     ClusterEndpoints.ENDPOINTS,
                     InsightEndpoints.ENDPOINTS,
+                    EventEndpoints.ENDPOINTS,
                     UserEndpoints.ENDPOINTS,
                     BackupEndpoints.ENDPOINTS,
                     ServerEndpoints.ENDPOINTS)

@@ -75,7 +75,7 @@ public final class MetricsPage {
         metrics.addAll(ClusterMetrics.collect(served.view(), served.lastCompared()));
         metrics.addAll(SequencerMetrics.collect(served.sequencerStats()));
         metrics.addAll(SecretMetrics.collect(served.users().known()));
-        metrics.addAll(BackupMetrics.collect(backups.progress()));
+        metrics.addAll(BackupMetrics.collect(backups.overview()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(
                 "varve_build_info",

@@ -8,6 +8,7 @@ import dev.varve.service.KeyValueService;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.journal.Journal;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 
@@ -19,15 +20,17 @@ public record Services(
         ClusterAdmin admin,
         UserAdmin users,
         BackupService backups,
+        Journal journal,
         AuditLog audit,
         MetricsPage metrics,
         Insight insight,
         Findings findings) {
 
-    /** Ends the watches, the waits and the audit log. Called when all connections are closed. */
+    /** Ends the watches, the waits, the journal and the audit log. Called when all connections are closed. */
     public void close() {
         watches.close();
         waits.close();
+        journal.close();
         audit.close();
     }
 }

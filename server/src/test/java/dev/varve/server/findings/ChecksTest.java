@@ -2,6 +2,7 @@ package dev.varve.server.findings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ClusterStatus.Member;
@@ -11,6 +12,7 @@ import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.ReplicaComparison;
+import dev.varve.protocol.RepositoryStatus;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.storage.Health;
@@ -341,16 +343,59 @@ class ChecksTest {
 
     private static List<String> backups(int hours, @Nullable Integer archiveHours, @Nullable Integer verifiedHours) {
         List<BackupProgress.Period> periods = List.of(new BackupProgress.Period(ago(hours), ago(hours)));
-        return found(BackupChecks.check(
-                new BackupProgress(
-                        ago(hours),
-                        archiveHours == null ? null : ago(archiveHours),
-                        verifiedHours == null ? null : ago(verifiedHours),
-                        periods,
-                        List.of(),
-                        0,
-                        null),
-                NOW));
+        return checked(new BackupProgress(
+                ago(hours),
+                archiveHours == null ? null : ago(archiveHours),
+                verifiedHours == null ? null : ago(verifiedHours),
+                periods,
+                List.of(),
+                0,
+                null));
+    }
+
+    private static List<String> checked(BackupProgress progress) {
+        return checked(RepositoryStatus.of(null, progress));
+    }
+
+    private static List<String> checked(RepositoryStatus... repositories) {
+        return found(BackupChecks.check(new BackupOverview(List.of(repositories)), NOW));
+    }
+
+    private static RepositoryStatus archived(String location, int minutesAgo, int intervalSeconds) {
+        return new RepositoryStatus(
+                new RepositoryStatus.Place(location, "db1", null),
+                new BackupProgress(NOW, NOW.minusSeconds(60L * minutesAgo), NOW, List.of(), List.of(), 0, null),
+                Duration.ofSeconds(intervalSeconds),
+                List.of(),
+                List.of(),
+                null);
+    }
+
+    @Test
+    void eachArchiveIsJudgedAloneAndByItsInterval() {
+        assertThat(checked(archived("/a", 4, 10))).isEmpty();
+        assertThat(checked(archived("/a", 6, 10), archived("/b", 0, 10))).containsExactly("warning old-archive");
+        assertThat(checked(archived("/a", 60, 1800))).isEmpty();
+        assertThat(checked(archived("/a", 62, 1800))).containsExactly("warning old-archive");
+        assertThat(BackupChecks.check(new BackupOverview(List.of(archived("/a; reboot", 6, 10))), NOW))
+                .allSatisfy(finding -> assertThat(finding.remedy()).doesNotContain("reboot"));
+    }
+
+    private static List<String> tried(List<RepositoryStatus.Failure> failures, @Nullable String drillError) {
+        RepositoryStatus.Drill drill = new RepositoryStatus.Drill(ago(1), Duration.ofSeconds(5), ago(2), drillError);
+        return checked(new RepositoryStatus(null, archived("/a", 0, 10).progress(), null, failures, List.of(), drill));
+    }
+
+    @Test
+    void failuresAndDrillsAreFound() {
+        assertThat(tried(List.of(), "Damaged.")).containsExactly("warning failed-drill");
+        assertThat(tried(List.of(new RepositoryStatus.Failure("backup", NOW, "Full.", null)), null))
+                .containsExactly("warning failed-backup", "note last-drill");
+        List<RepositoryStatus.Failure> harmless = List.of(
+                new RepositoryStatus.Failure("backup", ago(2), "Full.", ago(1)),
+                new RepositoryStatus.Failure("archive", NOW, "No leader.", null));
+        assertThat(tried(harmless, null)).containsExactly("note last-drill");
+        assertThat(checked(BackupProgress.NONE)).containsExactly("warning no-backup");
     }
 
     private static Instant ago(int hours) {
@@ -359,16 +404,16 @@ class ChecksTest {
 
     @Test
     void backupsArchivesAndVerificationsGrowOld() {
-        assertThat(found(BackupChecks.check(BackupProgress.NONE, NOW))).containsExactly("note no-backup");
+        assertThat(checked()).containsExactly("note no-backup");
         assertThat(backups(25, null, 7 * 24)).isEmpty();
         assertThat(backups(27, null, 1)).containsExactly("warning old-backup");
         assertThat(backups(100, 0, 1)).as("the archive continues it").isEmpty();
         assertThat(backups(3, 2, 1)).containsExactly("warning old-archive");
-        assertThat(backups(3, 8 * 24, 1)).containsExactly("note old-archive");
+        assertThat(backups(3, 8 * 24, 1)).containsExactly("warning old-archive");
         assertThat(backups(1, null, null)).containsExactly("note unverified-backup");
         assertThat(backups(9 * 24, 0, null)).containsExactly("warning unverified-backup");
         assertThat(backups(1, null, 9 * 24)).containsExactly("warning unverified-backup");
-        assertThat(found(BackupChecks.check(new BackupProgress(NOW, null, NOW, List.of(), List.of(), 2, null), NOW)))
+        assertThat(checked(new BackupProgress(NOW, null, NOW, List.of(), List.of(), 2, null)))
                 .containsExactly("error damaged-backup");
     }
 

@@ -35,10 +35,12 @@ public final class Questions {
         USAGE(7),
         /** The measurements from which findings are made. */
         FINDINGS(16),
-        /** The progress that backup commands have reported. */
+        /** The progress that backup commands have reported, for nodes of 0.3.0. */
         BACKUPS(17),
         /** The scripts that {@code SCRIPT KILL} ends. */
-        SCRIPTS(18);
+        SCRIPTS(18),
+        /** The parts of the journal that the asking node lacks. */
+        JOURNAL(19);
 
         private final int number;
 

@@ -1,8 +1,13 @@
 package dev.varve.service.backup;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.varve.commands.Consistency;
 import dev.varve.protocol.BackupHold;
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.NodeReports.Missing;
+import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
@@ -12,10 +17,12 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
 import dev.varve.service.admin.Questions;
+import dev.varve.service.journal.Journal;
 import dev.varve.storage.io.Environment;
-import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Gives files and log entries to {@code varve backup}. No call blocks. A call throws a {@link ServiceException} if a
@@ -30,13 +37,14 @@ public final class BackupService {
     private final BackupHolds holds = new BackupHolds();
     private final BackupRate rate;
     private final ArchiveLog log;
-    private final ReportedProgress progress = new ReportedProgress();
+    private final Journal journal;
 
     @SuppressWarnings("exports") // Environment is exported only to some modules.
-    public BackupService(ServedStore served, ReadPool pool, AuditLog audit, Environment environment) {
+    public BackupService(ServedStore served, ReadPool pool, AuditLog audit, Journal journal, Environment environment) {
         this.served = served;
         this.pool = pool;
         this.audit = audit;
+        this.journal = journal;
         this.environment = environment;
         this.rate = new BackupRate(environment.ticker());
         this.log = new ArchiveLog(environment.ticker());
@@ -101,29 +109,58 @@ public final class BackupService {
         }
     }
 
-    /** Keeps the progress that a command reports, in memory. */
-    public void report(Caller caller, BackupProgress report) {
+    /** Keeps what a command reports about its repository. */
+    public void report(Caller caller, RepositoryStatus report) {
         caller.require(Permission.BACKUP);
-        progress.add(report.reportedAt(environment.wallClock().instant().truncatedTo(ChronoUnit.MILLIS)));
+        journal.repositories().report(caller.name(), report);
     }
 
-    /** Returns the progress that was reported to this node. */
-    public BackupProgress progress() {
-        return progress.own();
+    /** Forgets a repository. That silences its alarms, so only an administrator may do it. */
+    public CompletableFuture<Boolean> drop(Caller caller, String name) {
+        caller.require(Permission.ADMIN);
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        var _ = journal.fetch().thenRun(() -> {
+            try {
+                journal.repositories().drop(caller.name(), name);
+                audit.done(caller, "backup-drop", name, null);
+                result.complete(true);
+            } catch (RuntimeException e) {
+                result.completeExceptionally(ServiceException.ofRead(e));
+            }
+        });
+        return result;
     }
 
-    /**
-     * Merges the progress that was reported to this node and to the others that answer within a second.
-     *
-     * @param summary true if the {@linkplain BackupProgress#summary summary} is enough
-     */
-    public CompletableFuture<BackupProgress> progressOfAll(Questions questions, boolean summary) {
-        return progress.ofAll(questions, summary).toCompletableFuture();
+    /** Returns the status that this node knows. It may lack what other nodes were told in the last second. */
+    public BackupOverview overview() {
+        return journal.repositories().overview();
     }
 
-    /** Answers another node's question on {@link Questions.Topic#BACKUPS}. */
+    /** Returns the status after asking the other nodes, which takes up to two seconds. */
+    public CompletableFuture<BackupOverview> overviewOfAll(Questions questions) {
+        return journal.fetch().thenCompose(answers -> {
+            List<String> older = answers.missing().stream()
+                    .filter(missing -> missing.reason().equals(Missing.OLDER))
+                    .map(Missing::node)
+                    .toList();
+            return older.isEmpty()
+                    ? CompletableFuture.completedFuture(overview())
+                    : questions
+                            .askOthers(Questions.Topic.BACKUPS, new byte[] {0})
+                            .thenApply(replies -> journal.repositories()
+                                    .overview(older.stream()
+                                            .flatMap(node -> Stream.ofNullable(replies.get(node)))
+                                            .map(json -> BackupProgress.parse(new String(json, UTF_8)))
+                                            .toList()));
+        });
+    }
+
+    /** Answers a node of 0.3.0 on {@link Questions.Topic#BACKUPS}. The question {@code 1} asks for a summary. */
     public CompletableFuture<byte[]> answer(byte[] question) {
-        return CompletableFuture.completedFuture(progress.answer(question));
+        BackupProgress progress = overview().furthest();
+        boolean summary = question.length == 1 && question[0] == 1;
+        return CompletableFuture.completedFuture(
+                (summary ? progress.summary() : progress).toJson().getBytes(UTF_8));
     }
 
     /** Runs work that may wait for the disk, after a linearizable read. */

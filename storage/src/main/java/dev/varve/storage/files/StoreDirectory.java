@@ -111,6 +111,8 @@ public final class StoreDirectory implements Closeable {
         return FileName.parse(name).map(file -> file.kind() == FileKind.VOTE).orElse(false)
                 || name.equals(FileName.LOCK)
                 || name.startsWith(FileName.ADMIN_SECRET)
+                || name.equals(FileName.JOURNAL)
+                || name.equals(FileName.JOURNAL + FileName.TEMPORARY_SUFFIX)
                 || name.equals("lost+found")
                 || name.startsWith(".");
     }

@@ -161,12 +161,15 @@ final class Requests {
             MONITOR_AND_READ GET /v1/admin/usage?prefix=$prefix&separator=$text&nodes=all
             BACKUP GET /v1/admin/usage
             MONITOR GET /v1/admin/findings?nodes=all
+            MONITOR GET /v1/admin/events?limit=1000
+            WRITE POST /v1/admin/events/restores?prefix=$prefix&to=2026-01-01T00:00:00Z
             BACKUP POST /v1/backup/holds
             BACKUP GET /v1/backup/holds/$text/$text
             BACKUP DELETE /v1/backup/holds/$text
             BACKUP GET /v1/backup/log?from=0
             BACKUP PUT /v1/backup/status {"backup":"$text"}
             MONITOR GET /v1/backup/status
+            ADMIN DELETE /v1/backup/status?repository=$text
             ADMIN POST /v1/cluster/members?id=$text
             ADMIN POST /v1/cluster/members/$text/promote
             ADMIN DELETE /v1/cluster/members?id=$text

@@ -1,0 +1,264 @@
+package dev.varve.service.journal;
+
+import dev.varve.commands.Sender;
+import dev.varve.commands.users.Right;
+import dev.varve.protocol.Event;
+import dev.varve.protocol.EventList;
+import dev.varve.protocol.ShownKey;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.NodeObserver;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.RangeQuery;
+import dev.varve.storage.KeyRange;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Records the events of this node, and lists those of all nodes that it knows. Nothing blocks. Thread-safe. */
+public final class Events implements NodeObserver, AuditLog.Listener {
+
+    private final List<EventSeries> series =
+            Event.KINDS.stream().map(_ -> new EventSeries()).toList();
+    private final RangeDeletes deletes = new RangeDeletes();
+    private final InstantSource clock;
+    private final Runnable changed;
+
+    private volatile String node;
+
+    /** @param changed called after each new event */
+    Events(String node, InstantSource clock, Runnable changed) {
+        this.node = node;
+        this.clock = clock;
+        this.changed = changed;
+    }
+
+    void setNode(String name) {
+        node = name;
+    }
+
+    /** Returns a part for each of {@link Event#KINDS}. */
+    List<EventSeries> series() {
+        return series;
+    }
+
+    private EventSeries series(String kind) {
+        return series.get(Event.KINDS.indexOf(kind));
+    }
+
+    Instant now() {
+        return clock.instant().truncatedTo(ChronoUnit.MILLIS);
+    }
+
+    /** Describes an event of this node, until {@link Draft#record} is called. */
+    Draft draft(String kind, String action) {
+        return new Draft(kind, action);
+    }
+
+    /** An event whose optional parts are being set. */
+    final class Draft {
+        private final String kind;
+        private final String action;
+        private Instant time = now();
+        private @Nullable String user;
+        private @Nullable String subject;
+        private @Nullable String detail;
+        private Event.@Nullable Range range;
+        private boolean warning;
+
+        private Draft(String kind, String action) {
+            this.kind = kind;
+            this.action = action;
+        }
+
+        Draft at(Instant when) {
+            time = when;
+            return this;
+        }
+
+        Draft by(String name) {
+            user = name;
+            return this;
+        }
+
+        Draft about(@Nullable String name, @Nullable String more) {
+            subject = name;
+            detail = more;
+            return this;
+        }
+
+        Draft of(KeyRange keys) {
+            range = RangeDeletes.shown(keys);
+            return this;
+        }
+
+        Draft warningIf(boolean failed) {
+            warning = failed;
+            return this;
+        }
+
+        void record(String message) {
+            series(kind).add(new Event(time, kind, action, node, user, subject, detail, range, 1, warning, message));
+            changed.run();
+        }
+    }
+
+    // ---- Recording ----
+
+    @Override
+    public void elected(long term, @Nullable String previous, boolean handedOver) {
+        String action;
+        String cause;
+        String before = previous;
+        if (previous == null) {
+            before = series("election").events().stream()
+                    .filter(event -> !event.action().equals("none"))
+                    .map(Event::node)
+                    .findFirst()
+                    .orElse(null);
+            action = "first";
+            cause = " after its start" + (before == null ? "" : ". The last known leader was " + before);
+        } else if (previous.equals(node)) {
+            action = "again";
+            cause = " again, after it had lost its majority";
+        } else {
+            action = handedOver ? "handover" : "lost";
+            cause = ", because " + previous + (handedOver ? " handed over" : " was lost");
+        }
+        draft("election", action)
+                .about(before, "term " + term)
+                .warningIf(previous != null && !handedOver)
+                .record(node + " became the leader" + cause + ".");
+    }
+
+    /** Records that this node has known no leader for some seconds. */
+    void leaderless(Instant since, String last) {
+        draft("election", "none")
+                .at(since)
+                .about(last, null)
+                .warningIf(true)
+                .record((last.equals(node) ? node + " lost its majority" : node + " lost the leader " + last)
+                        + ", and found no new leader. Its requests fail until a majority of the nodes is back.");
+    }
+
+    /** @param last what the last process has left in the file */
+    void started(JournalFile.State last) {
+        boolean crashed = last == JournalFile.State.RUNNING;
+        draft("start", last == JournalFile.State.NEVER_STARTED ? "first" : crashed ? "unclean" : "clean")
+                .about(null, ClusterView.BUILD)
+                .warningIf(crashed)
+                .record(node + " started with version " + ClusterView.BUILD
+                        + (crashed ? ". It had not shut down: it crashed, was killed, or lost power." : "."));
+    }
+
+    void stopping() {
+        draft("start", "stop").record(node + " shut down.");
+    }
+
+    @Override
+    public void deleted(Sender sender, List<KeyRange> ranges) {
+        deletes.add(now(), sender.user(), ranges);
+        changed.run();
+    }
+
+    /** Turns the waiting deletes into events. */
+    void settle() {
+        deletes.take(node).forEach(series("delete")::count);
+    }
+
+    @Override
+    public void done(String user, String action, String target) {
+        if (action.startsWith("user-") || action.startsWith("secret-")) {
+            draft("user", action).by(user).about(target, null).record(userMessage(action, target));
+            return;
+        }
+        switch (action) {
+            case "cluster-add" -> member(user, "add", target, " was added as a voter.");
+            case "cluster-add-learner" -> member(user, "add", target, " was added as a learner.");
+            case "cluster-promote" -> member(user, "promote", target, " became a voter.");
+            case "cluster-remove" -> member(user, "remove", target, " was removed from the cluster.");
+            default -> {}
+        }
+    }
+
+    private void member(String user, String action, String member, String predicate) {
+        draft("member", action).by(user).about(member, null).record(member + predicate);
+    }
+
+    private static String userMessage(String action, @Nullable String name) {
+        return (name == null ? "A user" : "The user " + name)
+                + switch (action) {
+                    case "user-add" -> " was added.";
+                    case "user-remove" -> " was removed.";
+                    case "secret-add" -> " got a new secret.";
+                    case "secret-remove" -> " lost a secret.";
+                    default -> " was changed.";
+                };
+    }
+
+    /** Records that {@code varve restore --into} has written keys. The caller needs the right to write all of them. */
+    public void restoredKeys(Caller caller, RangeQuery range, Instant moment) {
+        caller.require(Permission.WRITE, range);
+        draft("restore", "keys")
+                .by(caller.name())
+                .about(null, moment.toString())
+                .of(range.asked())
+                .record("Keys were restored to their state of " + moment + ".");
+    }
+
+    // ---- Listing ----
+
+    /** Returns the newest events of some kinds within a period, as far as the caller may see them. */
+    public EventList list(Caller caller, Collection<String> kinds, Instant from, Instant to, int limit) {
+        Caller reader = caller.current();
+        reader.require(Permission.MONITOR);
+        settle();
+        List<Event> found = Event.KINDS.stream()
+                .filter(kinds::contains)
+                .flatMap(kind -> series(kind).events().stream())
+                .filter(event -> !event.time().isBefore(from) && !event.time().isAfter(to))
+                .sorted(Comparator.comparing(Event::time))
+                .toList();
+        Stream<Event> newest = found.stream().skip(Math.max(0, found.size() - limit));
+        return new EventList(newest.map(event -> shown(event, reader)).toList(), found.size() > limit);
+    }
+
+    private static Event shown(Event event, Caller reader) {
+        boolean ofUser = event.kind().equals("user");
+        String subject = ofUser ? shown(event.subject(), reader) : event.subject();
+        Event.Range range = event.range();
+        return new Event(
+                event.time(),
+                event.kind(),
+                event.action(),
+                event.node(),
+                shown(event.user(), reader),
+                subject,
+                event.detail(),
+                range == null || reader.user().may(Right.Kind.READ, covering(range)) ? range : Event.Range.HIDDEN,
+                event.count(),
+                event.warning(),
+                ofUser ? userMessage(event.action(), subject) : event.message());
+    }
+
+    /** Only administrators see the names of other users. */
+    private static @Nullable String shown(@Nullable String user, Caller reader) {
+        return reader.has(Permission.ADMIN) || Objects.equals(user, reader.name()) ? user : null;
+    }
+
+    /** Returns a range that includes the original one, also if its bounds were cut. */
+    private static KeyRange covering(Event.Range range) {
+        ShownKey start = range.start();
+        ShownKey end = range.end();
+        return new KeyRange(
+                start == null ? null : start.bytes(),
+                end == null ? null : end.isCut() ? KeyRange.prefix(end.bytes()).end() : end.bytes());
+    }
+}
