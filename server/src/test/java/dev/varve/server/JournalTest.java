@@ -233,9 +233,9 @@ class JournalTest {
                             "keys planted",
                             "flushdb anonymous",
                             "flushall anonymous");
-            assertThat(actions(http, "user")).containsOnly("user-add", "secret-add");
+            assertThat(actions(http, "user")).containsOnly("user-change", "secret-add");
             assertThat(send(http, "GET /v1/admin/events", half, "").text())
-                    .contains("own/a", "The user half was added.", "A user was added.")
+                    .contains("own/a", "The user half got a new secret.", "A user got a new secret.")
                     .doesNotContainIgnoringCase("planted");
             assertThat(send(http, "DELETE " + STATUS + "?repository=x", half, "")
                             .status())

@@ -52,6 +52,11 @@ class RouteHeadersTest {
             "/v1/backup/log", "?from=0",
             "/v1/cluster/members", "?id=n2");
 
+    /** The queries that only one method of a path takes. */
+    private static final Map<String, String> ROUTE_QUERIES = Map.of(
+            "DELETE /v1/backup/status", "?repository=r",
+            "POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z");
+
     private static final Map<String, String> BODIES = Map.of(
             "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"list\",\"type\":\"list\",\"items\":[\"1\"]}}]}",
             "POST /batchput", "{\"k\":\"1\"}",
@@ -115,7 +120,8 @@ class RouteHeadersTest {
         String[] parts = route.split(" ", -1);
         String target = parts[1].equals(Routes.BACKUP_FILE)
                 ? heldFile
-                : parts[1].replace("{id}", "someone") + QUERIES.getOrDefault(parts[1], "");
+                : parts[1].replace("{id}", "someone")
+                        + QUERIES.getOrDefault(parts[1], ROUTE_QUERIES.getOrDefault(route, ""));
         String body = BODIES.getOrDefault(route, parts[0].equals("PUT") ? "1" : "");
         HttpRequest.Builder request = HttpRequest.newBuilder(
                         URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + target))

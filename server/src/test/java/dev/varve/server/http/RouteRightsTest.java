@@ -43,6 +43,8 @@ class RouteRightsTest {
             entry("POST /v1/increment", "?key=n"),
             entry("GET /v1/backup/log", "?from=0"),
             entry("HEAD /v1/backup/log", "?from=0"),
+            entry("DELETE /v1/backup/status", "?repository=r"),
+            entry("POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z"),
             entry("PUT /put", "?key=k"),
             entry("DELETE /delete", "?key=k"),
             entry("POST /v1/cluster/members", "?id=n2"),

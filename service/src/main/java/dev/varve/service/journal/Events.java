@@ -40,8 +40,9 @@ public final class Events implements NodeObserver, AuditLog.Listener {
         this.changed = changed;
     }
 
-    void setNode(String name) {
-        node = name;
+    /** Gives the node a name, unless it has one. */
+    void nameNode(String name) {
+        node = node.isEmpty() ? name : node;
     }
 
     /** Returns a part for each of {@link Event#KINDS}. */
@@ -199,7 +200,7 @@ public final class Events implements NodeObserver, AuditLog.Listener {
                     case "user-remove" -> " was removed.";
                     case "secret-add" -> " got a new secret.";
                     case "secret-remove" -> " lost a secret.";
-                    default -> " was changed.";
+                    default -> " was added or changed.";
                 };
     }
 

@@ -3,7 +3,6 @@ package dev.varve.service.journal;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.JournalFile.State;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedThread;
@@ -69,7 +68,7 @@ public final class Journal implements AutoCloseable {
     /**
      * Reads the journal of a data directory, and writes nothing. Events can be recorded from now on.
      *
-     * @param name the name of the node, if it is known yet
+     * @param name the name of the node; null for a single server that has the name of its store
      */
     @SuppressWarnings("exports") // Environment is exported only to some modules.
     public Journal(Environment environment, Path directory, @Nullable String name) {
@@ -124,9 +123,9 @@ public final class Journal implements AutoCloseable {
         if (found != null && found.incarnation() != incarnation) {
             repositories.clear();
         }
-        events.setNode(served.view().node());
+        events.nameNode(served.store().nodeId());
         events.started(found == null ? State.NEVER_STARTED : found.state());
-        Node started = new Node(served, questions, incarnation, served.view().cluster() != null);
+        Node started = new Node(served, questions, incarnation, served.lag() >= 0);
         node = started;
         save(started, State.RUNNING);
         questions.answer(Questions.Topic.JOURNAL, question -> CompletableFuture.completedFuture(answer(question)));
@@ -222,8 +221,8 @@ public final class Journal implements AutoCloseable {
                 events.leaderless(leaderlessSince, lastLeader);
                 lastLeader = null;
             }
-        } catch (StoreException e) {
-            logger.debug("The store is being replaced", e);
+        } catch (RuntimeException e) { // Such as a store that another one replaces.
+            logger.debug("Cannot look at the cluster now", e);
         }
     }
 
