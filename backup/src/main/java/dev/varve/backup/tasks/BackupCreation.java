@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BackupCreation {
 
-    /** How many holds in a row may end before one file is stored. It is less than the four that a node grants. */
+    /** How many holds in a row may end without progress. It is less than the four that a node grants. */
     private static final int HOLDS_MAX = 3;
 
     private static final int ACCEPT_ATTEMPTS = 4;
@@ -60,6 +60,9 @@ public final class BackupCreation {
 
     private int copiedFiles;
     private long copiedBytes;
+
+    /** The bytes of the current hold that the repository still lacks. */
+    private long lackingBytes;
 
     private BackupCreation(
             Destination destination,
@@ -104,6 +107,7 @@ public final class BackupCreation {
         Backup newest = existing == null ? null : lineage.newestBackup(existing);
         HoldChoice choice = new HoldChoice(sources, newest, context);
         try (Downloads downloads = new Downloads(context, workDirectory)) {
+            long leastLackingBytes = Long.MAX_VALUE;
             for (int fruitless = 1; ; fruitless++) {
                 Hold hold = choice.take();
                 String address = choice.address();
@@ -117,11 +121,20 @@ public final class BackupCreation {
                 } catch (UnavailableException e) {
                     choice.giveUp(e);
                 } catch (HoldEndedException e) {
-                    fruitless = copiedFiles > copiedBefore ? 0 : fruitless;
+                    // Copied files are no progress if the store replaces them before the next hold.
+                    boolean copied = copiedFiles > copiedBefore;
+                    if (copied && lackingBytes < leastLackingBytes) {
+                        leastLackingBytes = lackingBytes;
+                        fruitless = 0;
+                    }
                     if (fruitless >= HOLDS_MAX) {
                         throw new HoldEndedException(TaskContext.sentence(e) + " That happened to " + HOLDS_MAX
-                                + " holds in a row. " + address + " may reach several nodes, as a load balancer does."
-                                + " Name each node in --url. A hold that is left ends after five minutes.");
+                                + " holds in a row. " + address
+                                + (copied
+                                        ? " replaces its files faster than they are copied. Free some space on its"
+                                                + " disk, or raise --bytes-per-second."
+                                        : " may reach several nodes, as a load balancer does. Name each node in"
+                                                + " --url. A hold that is left ends after five minutes."));
                     }
                     context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
@@ -153,13 +166,14 @@ public final class BackupCreation {
             Set<String> damaged = DamageRecord.read(repository.objects());
             damaged.removeAll(repaired);
             List<BackupFile> missing = missing(repository, description, newest, damaged);
-            long bytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
-            context.progress().begin("Copying", bytes, ProgressListener.Unit.BYTES);
+            lackingBytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
+            context.progress().begin("Copying", lackingBytes, ProgressListener.Unit.BYTES);
             for (BackupFile file : missing) {
                 downloads.fetch(hold, file, backup.address(), lock);
                 repository.write(file.object(), out -> downloads.writeTo(file, out));
                 copiedFiles++;
                 copiedBytes += file.sizeBytes();
+                lackingBytes -= file.sizeBytes();
                 if (damaged.contains(file.object())) {
                     noteRepair(repository, file.object());
                 }

@@ -280,7 +280,8 @@ public final class BackupRun {
                 status.verified(),
                 periods,
                 status.backups(),
-                status.damagedObjects());
+                status.damagedObjects(),
+                status.drill());
     }
 
     private LogArchiver.@Nullable Position position() {
@@ -338,6 +339,7 @@ public final class BackupRun {
         verificationCheckDue = after(VERIFICATION_CHECKS);
         Repository objects = open.repository().objects();
         return !Objects.equals(Verification.lastTime(objects), last.status().verified())
+                || !Objects.equals(Drill.last(open.repository()), last.status().drill())
                 || DamageRecord.read(objects).size() != last.status().damagedObjects();
     }
 

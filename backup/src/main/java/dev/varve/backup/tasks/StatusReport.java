@@ -34,7 +34,8 @@ public final class StatusReport {
                                 backup.sizeBytes(),
                                 restorable.spoiled().contains(backup.name())))
                         .toList(),
-                restorable.damaged().size());
+                restorable.damaged().size(),
+                Drill.last(catalog.repository()));
     }
 
     private static <T> Stream<T> last(List<T> list, int count) {

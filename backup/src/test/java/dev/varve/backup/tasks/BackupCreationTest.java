@@ -9,6 +9,7 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.restore.Moment;
 import dev.varve.backup.source.HoldEndedException;
 import dev.varve.storage.WriteBatch;
 import java.io.ByteArrayInputStream;
@@ -18,6 +19,7 @@ import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -143,6 +145,47 @@ class BackupCreationTest {
         assertThatThrownBy(scene::create)
                 .hasMessageStartingWith("The disk is nearly full.")
                 .hasMessageContainingAll("http://a may reach several nodes", "Name each node");
+    }
+
+    /** Overwrites every key, and collects the old values. */
+    private void replaceEverything() {
+        for (int batch = 0; batch < 10; batch++) {
+            WriteBatch writes = new WriteBatch();
+            for (int i = 0; i < 20; i++) {
+                writes.put(Server.bytes("key/%03d".formatted(20 * batch + i)), new byte[3_000]);
+            }
+            scene.server.write(writes);
+        }
+        scene.server.store.compact();
+    }
+
+    @Test
+    void aBackupCompletesWithOneHoldWhileTheStoreReplacesAllItsFiles() throws IOException {
+        replaceEverything();
+        long revision = scene.server.model.revision();
+        List<Path> held = new ArrayList<>();
+        scene.node.network = (hold, file, offset) -> {
+            replaceEverything();
+            held.add(Server.DATA.resolve(file.name().toString()));
+            return hold.read(file, offset);
+        };
+        scene.assertRestores(new Moment.OfBackup(scene.create().backup().name()), revision);
+        assertThat(scene.server.machine.files().disk().paths()).doesNotContain(held.getFirst(), held.getLast());
+    }
+
+    @Test
+    void aBackupThatTheStoreOutrunsFailsInsteadOfCopyingForEver() {
+        replaceEverything();
+        AtomicInteger requests = new AtomicInteger();
+        scene.node.network = (hold, file, offset) -> {
+            assertThat(requests.incrementAndGet()).isLessThan(100);
+            if (requests.get() % 2 == 0) {
+                replaceEverything();
+                throw new HoldEndedException("The disk is nearly full.");
+            }
+            return hold.read(file, offset);
+        };
+        assertThatThrownBy(scene::create).hasMessageContainingAll("faster than they are copied", "--bytes-per-second");
     }
 
     @Test

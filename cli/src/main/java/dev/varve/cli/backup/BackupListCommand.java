@@ -5,7 +5,9 @@ import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.BackupStatus;
 import dev.varve.backup.tasks.DamageRecord;
+import dev.varve.backup.tasks.Drill;
 import dev.varve.backup.tasks.Restorable;
 import dev.varve.backup.tasks.Verification;
 import dev.varve.cli.Console;
@@ -59,8 +61,9 @@ final class BackupListCommand implements Callable<Integer> {
                 long sizeBytes = sizeBytes(catalog);
                 Instant verified = Verification.lastTime(repository);
                 Restorable restorable = Restorable.of(catalog, damaged);
+                BackupStatus.Drill drill = Drill.last(catalog.repository());
                 if (output.format() == OutputFormat.JSON) {
-                    printJson(catalog, restorable, sizeBytes, verified);
+                    printJson(catalog, restorable, sizeBytes, verified, drill);
                 } else {
                     printTables(
                             catalog,
@@ -68,6 +71,7 @@ final class BackupListCommand implements Callable<Integer> {
                             sizeBytes,
                             verified,
                             environment.wallClock().instant());
+                    printDrill(drill, environment.wallClock().instant());
                 }
             }
             catalog.damage().forEach(damage -> console.say(damage.getMessage() + " Run 'varve backup verify'."));
@@ -88,12 +92,35 @@ final class BackupListCommand implements Callable<Integer> {
                         .sum();
     }
 
-    private void printJson(Catalog catalog, Restorable restorable, long sizeBytes, @Nullable Instant verified)
+    private void printDrill(BackupStatus.@Nullable Drill drill, Instant now) throws IOException {
+        if (drill == null) {
+            return;
+        }
+        String error = drill.error();
+        console.println("The last drill was " + Reports.age(drill.time(), now) + ", and "
+                + (error == null
+                        ? "passed in " + Reports.length(drill.duration()) + "."
+                        : "failed: " + Reports.text(error)));
+    }
+
+    private void printJson(
+            Catalog catalog,
+            Restorable restorable,
+            long sizeBytes,
+            @Nullable Instant verified,
+            BackupStatus.@Nullable Drill drill)
             throws IOException {
         Reports.printJson(console, json -> {
             json.writeBooleanProperty("encrypted", catalog.repository().isEncrypted());
             json.writeNumberProperty("storedBytes", sizeBytes);
             json.writeStringProperty("verified", verified == null ? null : verified.toString());
+            if (drill == null) {
+                json.writeNullProperty("drill");
+            } else {
+                json.writeObjectPropertyStart("drill");
+                Reports.writeFields(json, drill);
+                json.writeEndObject();
+            }
             Reports.writeObjects(json, "backups", catalog.backups(), Reports::writeFields);
             json.writeNumberProperty("damagedObjects", restorable.damaged().size());
             Reports.writeNames(json, "spoiledBackups", restorable.spoiled());

@@ -48,20 +48,25 @@ final class BackupReportCommand implements Callable<Integer> {
             status = StatusReport.of(
                     Catalog.read(OpenRepository.open(repository, location.cipher(console, environment))));
         }
-        if (status.backups().isEmpty()) {
-            throw new Failure("The repository has no backup, so nothing was reported. Run 'varve backup create'.");
-        }
-        requireIncarnation(status.backups().getLast().name().incarnation());
-        try (Sources sources = new Sources(NodeSource.of(connection, false, 0))) {
-            StatusReport.send(status, sources.all());
-        }
+        send(status, connection);
         console.println("Reported " + Reports.count(status.backups().size(), "backup") + " and "
                 + Reports.count(status.periods().size(), "period") + ".");
         return ExitCode.OK;
     }
 
+    /** Sends a status to the nodes, unless it belongs to another store. */
+    static void send(BackupStatus status, ConnectionOptions connection) throws IOException {
+        if (status.backups().isEmpty()) {
+            throw new Failure("The repository has no backup, so nothing was reported. Run 'varve backup create'.");
+        }
+        requireIncarnation(status.backups().getLast().name().incarnation(), connection);
+        try (Sources sources = new Sources(NodeSource.of(connection, false, 0))) {
+            StatusReport.send(status, sources.all());
+        }
+    }
+
     /** The backups of another store would silence the alarms of this one. */
-    private void requireIncarnation(long followed) {
+    private static void requireIncarnation(long followed, ConnectionOptions connection) {
         String revision;
         try (VarveClient client = connection.connect()) {
             revision = client.list(RangeQuery.prefix(new byte[0]).withLimit(1).withKeysOnly())

@@ -46,11 +46,7 @@ final class CopyOptions {
     }
 
     Path workDirectory(Console console) {
-        String named = console.environment().getOrDefault("TMPDIR", "");
-        Path path = workDirectory != null
-                ? workDirectory
-                : Path.of(named.isEmpty() ? System.getProperty("java.io.tmpdir") : named);
-        return path.toAbsolutePath();
+        return WorkDirectory.parent(workDirectory, console).toAbsolutePath();
     }
 
     /** An empty {@code --accept} counts as none, so that a unit file can always pass a variable. */

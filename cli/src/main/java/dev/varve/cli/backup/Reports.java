@@ -6,6 +6,7 @@ import dev.varve.backup.catalog.Period;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
+import dev.varve.backup.source.BackupStatus;
 import dev.varve.cli.Console;
 import dev.varve.cli.Printable;
 import java.io.ByteArrayOutputStream;
@@ -80,6 +81,14 @@ final class Reports {
                 "firstRevision", BackupName.revisionText(period.incarnation(), period.firstRevision()));
         json.writeStringProperty("lastRevision", BackupName.revisionText(period.incarnation(), period.lastRevision()));
         json.writeNumberProperty("backups", period.backups().size());
+    }
+
+    static void writeFields(JsonGenerator json, BackupStatus.Drill drill) {
+        Instant moment = drill.moment();
+        json.writeStringProperty("time", drill.time().toString());
+        json.writeNumberProperty("durationMillis", drill.duration().toMillis());
+        json.writeStringProperty("moment", moment == null ? null : moment.toString());
+        json.writeStringProperty("error", drill.error());
     }
 
     /** Prints periods with times that {@code varve restore --to} takes. */

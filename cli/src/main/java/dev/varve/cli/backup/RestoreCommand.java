@@ -241,7 +241,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             String left = yes ? "Some keys may be back. Repeat the command for the others." : "Nothing was written.";
             try (var _ = new Interruptible(console, left);
-                    WorkDirectory work = WorkDirectory.create(workParent());
+                    WorkDirectory work = WorkDirectory.create(WorkDirectory.parent(workDirectory, console));
                     RestoredKeys restored = restoreKeys(open, environment, work.path(), options, bytes)) {
                 LostKeys lost = new LostKeys(restored, bytes, rules.prefix());
                 MergeJournal journal = merge
@@ -299,12 +299,5 @@ public final class RestoreCommand implements Callable<Integer> {
         } catch (Usage e) {
             throw new Usage(String.valueOf(e.getMessage()).replaceFirst("^--url", "--into"));
         }
-    }
-
-    private Path workParent() {
-        String named = console.environment().getOrDefault("TMPDIR", "");
-        return workDirectory != null
-                ? workDirectory
-                : Path.of(named.isEmpty() ? System.getProperty("java.io.tmpdir") : named);
     }
 }

@@ -7,7 +7,9 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.PutOptions;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.RepositoryStatus;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
@@ -16,6 +18,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -234,6 +237,11 @@ class BackupCommandsTest {
         assertThat(output("log", "--around", "now", "--deletes").lines()).hasSize(2);
         assertThat(shell.err()).doesNotContain("is cut");
         assertThat(output("log", "--expiries")).isEmpty();
+
+        String restored = directory.resolve("restored").toString();
+        assertThat(shell.run("restore", repository, "--data", restored, "--to", "@1000"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).startsWith("--to '@1000' is 1970-01-01T00:16:40.000Z.");
     }
 
     @Test
@@ -256,6 +264,38 @@ class BackupCommandsTest {
                 .asString()
                 .endsWith("expire       session");
         assertThat(output("log", "--deletes", "--expiries").lines()).hasSize(2);
+    }
+
+    private RepositoryStatus.Drill reportedDrill() {
+        return Objects.requireNonNull(
+                BackupOverview.parse(client.page("/v1/backup/status").text())
+                        .repositories()
+                        .getFirst()
+                        .drill());
+    }
+
+    @Test
+    void aDrillIsRecordedReportedAndLeavesNoFiles() throws IOException {
+        var _ = output("create");
+        Path work = Files.createDirectory(directory.resolve("work"));
+        assertThat(output("verify", "--restore", "--work-dir", work.toString()))
+                .containsPattern("restored  2.*\nopen      after .*\nscrubbed  .*\nThe drill passed in ");
+        assertThat(reportedDrill().error()).isNull();
+        assertThat(progress().verified()).isNotNull();
+        assertThat(output("list")).containsPattern("The last drill was .* ago, and passed in ");
+
+        try (Stream<Path> files = Files.list(Path.of(repository, "files"))) {
+            Files.write(files.findFirst().orElseThrow(), new byte[100]);
+        }
+        String url = Objects.requireNonNull(shell.environment.remove("VARVE_URL"));
+        assertFails(ExitCode.FAILED, "No server was told", "verify", "--restore", "--work-dir=" + work, "-o", "json");
+        assertThat(shell.out()).contains("\"drill\":{\"time\":", "\"moment\":null,\"error\":\"");
+        assertThat(work).isEmptyDirectory();
+        var _ = output("report", "--url", url);
+        assertThat(reportedDrill().error()).contains("damaged");
+
+        assertFails(ExitCode.USAGE, "only with --restore", "verify", "--work-dir", work.toString());
+        assertFails(ExitCode.USAGE, "is not a directory", "verify", "--restore", "--work-dir", work + "/none");
     }
 
     @Test
