@@ -306,6 +306,15 @@ class BackupRoutesTest {
     }
 
     @Test
+    void aFullDiskKeepsTheEntriesOfAnArchiver() throws IOException {
+        long archived = log(1_000).head().index();
+        usableBytes.set(100 << 20);
+        server.store().put(new byte[1], new byte[1_000]);
+        server.store().flush();
+        assertThat(log(archived).next()).isNotNull();
+    }
+
+    @Test
     void theStatusKeepsWhatALaterReportLeavesOutAndFeedsTheMetrics() throws IOException {
         String status = "/v1/backup/status";
         assertThat(send("GET /metrics").text()).doesNotContain("varve_backup_", "varve_archive_");

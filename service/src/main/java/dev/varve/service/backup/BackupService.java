@@ -36,7 +36,7 @@ public final class BackupService {
     private final Environment environment;
     private final BackupHolds holds = new BackupHolds();
     private final BackupRate rate;
-    private final ArchiveLog log;
+
     private final Journal journal;
 
     @SuppressWarnings("exports") // Environment is exported only to some modules.
@@ -47,7 +47,7 @@ public final class BackupService {
         this.journal = journal;
         this.environment = environment;
         this.rate = new BackupRate(environment.ticker());
-        this.log = new ArchiveLog(environment.ticker());
+
         served.addListener(rate);
     }
 
@@ -94,7 +94,7 @@ public final class BackupService {
         long wallMicros = environment.wallMicros();
         return whenCurrent(deadlineNanos, () -> {
             requireLeader();
-            return log.read(served.store(), from, wallMicros);
+            return ArchiveLog.read(served.store(), caller.name(), from, wallMicros);
         });
     }
 
@@ -113,6 +113,10 @@ public final class BackupService {
     public void report(Caller caller, RepositoryStatus report) {
         caller.require(Permission.BACKUP);
         journal.repositories().report(caller.name(), report);
+        ClusterView view = served.view();
+        if (report.progress().archive() != null && !view.node().equals(view.leader())) {
+            served.store().state().log().archives().expect();
+        }
     }
 
     /** Forgets a repository. That silences its alarms, so only an administrator may do it. */
