@@ -22,6 +22,23 @@ const runs = new Map();
 const emptyJobs = [];
 let flushed = false;
 let producing = true;
+// Each write whose outcome is unknown may let one job run twice. A healthy cluster has none.
+let unknownOutcomes = 0;
+
+function report(error) {
+    unknownOutcomes += error.message.startsWith('UNKNOWN') ? 1 : 0;
+    console.log(error.message);
+}
+
+// Repeats a write that an election has failed, as an application would.
+function repeated(write) {
+    return until('a write succeeds', () => write().catch((error) => {
+        if (!/^(UNKNOWN|LOADING) /.test(error.message)) {
+            throw error;
+        }
+        report(error);
+    }));
+}
 
 function varve(...words) {
     return new Promise((resolve) => {
@@ -46,7 +63,7 @@ function startWorker(name, work) {
         work(job);
         await sleep(flushed ? 0 : 1000);
     };
-    new Worker(name, paced, {...settings, concurrency: 4}).on('error', (error) => console.log(error.message));
+    new Worker(name, paced, {...settings, concurrency: 4}).on('error', report);
 }
 
 function runOwn(job) {
@@ -62,14 +79,16 @@ function ownJob(id, number) {
     return {name: 'own', data: {id}, opts: {...opts, ...kind}};
 }
 
-// A bulk would carry the text of a script with each job until a single job has loaded it.
+// Returns the ids. A bulk would carry the text of a script with each job until a single job has loaded it.
 async function addAll(queue, jobs) {
+    const added = [];
     for (const {name, data, opts} of jobs.slice(0, 3)) {
-        await queue.add(name, data, opts);
+        added.push(await repeated(() => queue.add(name, data, opts)));
     }
     for (let first = 3; first < jobs.length; first += 25) {
-        await queue.addBulk(jobs.slice(first, first + 25));
+        added.push(...await repeated(() => queue.addBulk(jobs.slice(first, first + 25))));
     }
+    return added.map((job) => job.id);
 }
 
 async function produce(queue) {
@@ -77,7 +96,7 @@ async function produce(queue) {
     while (producing) {
         const job = ownJob(`later-${ids.length}`, ids.length % 2 * 4);
         const survives = flushed;
-        await queue.add(job.name, job.data, job.opts);
+        await addAll(queue, [job]);
         ids.push(survives ? job.data.id : null);
         await sleep(100);
     }
@@ -126,25 +145,28 @@ async function undoOwn(revision) {
 }
 
 // Only the jobs before the flush have the field "deid", so a mixed hash would show.
-async function undoCounted(queue, revision) {
+async function undoCounted(queue, revision, lostIds) {
     const {code, named} = await merge('counted', revision);
     assert.equal(code, 1);
-    const hashes = named('clashing').filter((key) => /:\d+$/.test(key));
-    assert.deepEqual(hashes.sort(), range(CLASHING_JOBS).map((id) => `bull:counted:${id}`).sort());
     assert.ok(named('different').includes('bull:counted:id'));
-    await admin.incrby('bull:counted:id', 1_000_000);
-    await queue.add('new', {age: 'new'});
-    for (const id of range(COUNTED_JOBS)) {
-        const {name, data, deid} = await admin.hgetall(`bull:counted:${id}`);
-        const age = id <= CLASHING_JOBS ? 'new' : 'old';
-        assert.deepEqual([id, name, JSON.parse(data).age, deid], [id, age, age, age === 'old' ? `d${id}` : undefined]);
+    const taken = Number(await repeated(() => admin.get('bull:counted:id')));
+    assert.ok(taken >= CLASHING_JOBS);
+    await repeated(() => admin.incrby('bull:counted:id', 1_000_000));
+    await addAll(queue, [{name: 'new', data: {age: 'new'}}]);
+    for (const id of lostIds) {
+        const key = `bull:counted:${id}`;
+        const {name, data, deid} = await repeated(() => admin.hgetall(key));
+        const age = Number(id) <= taken ? 'new' : 'old';
+        assert.deepEqual(
+            {key, name, age: JSON.parse(data).age, hasDeid: deid !== undefined, named: named('clashing').includes(key)},
+            {key, name: age, age, hasDeid: age === 'old', named: age === 'new'});
     }
 }
 
 async function main() {
-    const own = new Queue('own', settings);
-    const counted = new Queue('counted', settings);
-    await addAll(counted,
+    const own = new Queue('own', settings).on('error', report);
+    const counted = new Queue('counted', settings).on('error', report);
+    const lostIds = await addAll(counted,
         range(COUNTED_JOBS).map((id) => ({name: 'old', data: {age: 'old'}, opts: {deduplication: {id: `d${id}`}}})));
     await addAll(own, range(OWN_JOBS).map((number) => ownJob(`first-${number}`, number)));
     startWorker('own', runOwn);
@@ -160,14 +182,17 @@ async function main() {
     assert.ok((await undoOwn(revision)).merged > 0, 'keys existed again');
     await until('all jobs that waited are done', () => waiting.every((id) => runs.has(id)));
     assert.equal((await undoOwn(revision)).merged, 0);
-    await undoCounted(counted, revision);
+    await undoCounted(counted, revision, lostIds);
 
     producing = false;
     const later = await produced;
-    await until('the queue is empty', async () => await own.count() === 0 && later.every((id) => runs.has(id)));
-    assert.deepEqual([...waiting, ...later].filter((id) => runs.get(id) !== 1), []);
+    await until('all later jobs are done', () => later.every((id) => runs.has(id)));
+    await until('the queue is empty', () => repeated(() => own.getJobCounts('wait', 'prioritized'))
+        .then((counts) => counts.wait + counts.prioritized === 0));
+    const doubled = [...waiting, ...later].filter((id) => runs.get(id) > 1);
+    assert.ok(doubled.length <= unknownOutcomes, `these jobs ran twice: ${doubled}`);
     assert.deepEqual(emptyJobs, []);
-    console.log(`${waiting.length} jobs that waited and ${later.length} later ones have each run once.`);
+    console.log(`${waiting.length} jobs that waited and ${later.length} later ones are done, ${doubled.length} twice.`);
 }
 
 main().then(() => process.exit(0), (error) => {
