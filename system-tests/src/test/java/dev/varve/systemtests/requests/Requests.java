@@ -206,6 +206,7 @@ final class Requests {
             WRITE POST /v1/batch {"do":[<{"put":{"key":"$key","value":"$value","ttl":"1d"}}>]}
             WRITE POST /v1/batch {"do":[<{"put":{"key":"$key","type":"hash","items":[["f","$value"]]}}>]}
             WRITE POST /v1/batch {"do":[{"put":{"key":"$other","type":"list","items":[<"$value">]}}]}
+            WRITE POST /v1/batch {"do":[{"merge":{"key":"$other","type":"list","items":[<"$value">]}}]}
             WRITE POST /v1/batch {"do":[<{"delete":{"key":"$key"}}>]}
             WRITE POST /v1/batch {"do":[<{"deleteRange":{"prefix":"$key"}}>]}
             WRITE POST /batchput {<"$key":"$value">}
