@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.cli.insight.EventsCommand;
 import dev.varve.cli.backup.BackupCommand;
 import dev.varve.cli.backup.RestoreCommand;
 import dev.varve.cli.bench.BenchCommand;
@@ -97,6 +98,7 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("status", StatusCommand::new);
         COMMANDS.put("top", TopCommand::new);
         COMMANDS.put("slow", SlowCommand::new);
+        COMMANDS.put("events", EventsCommand::new);
         COMMANDS.put("du", DuCommand::new);
         COMMANDS.put("cluster", ClusterCommand::with);
         COMMANDS.put("user", UserCommand::with);

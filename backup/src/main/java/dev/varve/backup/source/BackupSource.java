@@ -1,5 +1,6 @@
 package dev.varve.backup.source;
 
+import java.util.List;
 import dev.varve.backup.format.BackupException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -30,6 +31,9 @@ public interface BackupSource extends Closeable {
 
     /** Tells the node how far backups have come, for its metrics. */
     default void report(BackupStatus status) throws IOException {}
+
+    /** Tells the node which tasks fail, and which have succeeded. */
+    default void reportAttempts(List<Attempt> attempts) throws IOException {}
 
     @Override
     default void close() throws IOException {}

@@ -1,5 +1,8 @@
 package dev.varve.backup.tasks;
 
+import dev.varve.backup.source.Attempt;
+import java.util.stream.Stream;
+import java.time.Instant;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.Pause;
 import dev.varve.storage.format.UnsupportedVersionException;
@@ -27,6 +30,11 @@ final class Job {
 
     private Duration notedAt = Duration.ZERO;
 
+    /** Null before the first attempt has ended. */
+    private volatile @Nullable Outcome outcome;
+
+    private record Outcome(Instant since, @Nullable String error) {}
+
     /** @param subject begins a sentence, such as "Pruning" */
     Job(String subject, TaskContext context) {
         this.subject = subject;
@@ -50,6 +58,7 @@ final class Job {
                 throw e;
             }
             String reason = TaskContext.sentence(e);
+            ended(reason);
             if (!reason.equals(noted) || context.hasPassed(REMINDER, notedAt)) {
                 noted = reason;
                 notedAt = context.elapsed();
@@ -57,10 +66,22 @@ final class Job {
             }
             return false;
         }
+        ended(null);
         if (noted != null) {
             noted = null;
             context.progress().note(subject + " works again.");
         }
         return true;
+    }
+
+    private void ended(@Nullable String error) {
+        Outcome last = outcome;
+        boolean goesOn = last != null && (last.error == null) == (error == null);
+        outcome = new Outcome(last != null && goesOn ? last.since : context.environment().wallClock().instant(), error);
+    }
+
+    /** Returns how the last attempt has ended, as one at the given task; nothing before the first one. */
+    Stream<Attempt> lastAttempt(Attempt.Task task) {
+        return Stream.ofNullable(outcome).map(last -> new Attempt(task, last.since, last.error));
     }
 }

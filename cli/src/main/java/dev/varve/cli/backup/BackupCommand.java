@@ -28,7 +28,9 @@ public final class BackupCommand implements Callable<Integer> {
                 .addSubcommand(new BackupVerifyCommand(console))
                 .addSubcommand(new BackupPruneCommand(console))
                 .addSubcommand(new BackupDeleteCommand(console))
-                .addSubcommand(new BackupReportCommand(console));
+                .addSubcommand(new BackupReportCommand(console))
+                .addSubcommand(new BackupStatusCommand(console))
+                .addSubcommand(new BackupDropCommand(console));
     }
 
     @Spec

@@ -1,5 +1,6 @@
 package dev.varve.cli.backup;
 
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.Times;
@@ -21,7 +22,6 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -84,42 +84,37 @@ final class BackupCreateCommand implements Callable<Integer> {
         try (Repository repository = location.repository(console, environment)) {
             if (data != null
                     && repository instanceof DirectoryRepository
-                    && real(Path.of(repository.location())).startsWith(real(data))) {
+                    && RepositoryLabel.real(Path.of(repository.location())).startsWith(RepositoryLabel.real(data))) {
                 throw new Usage(
                         "The repository is inside the data directory. Name a place outside it, best on another disk.");
             }
-            Destination destination = copying.destination(repository, location.cipher(console, environment));
-            try (Sources sources = sources(environment)) {
-                BackupCreation.Result result = create(destination, sources, environment);
+            try (Sources sources = sources(environment, location.label(repository, console))) {
+                BackupCreation.Result result = create(repository, sources, environment);
                 print(result, Duration.ofNanos(console.ticker().nanos() - began));
                 report(result, sources);
+                sources.ended(Attempt.Task.BACKUP, null);
             }
         }
         return ExitCode.OK;
     }
 
-    /** Resolves the links in a path whose last parts may not exist yet. */
-    private static Path real(Path path) throws IOException {
-        Path absolute = path.toAbsolutePath();
-        Path parent = absolute.getParent();
-        return parent == null || Files.exists(absolute)
-                ? absolute.toRealPath()
-                : real(parent).resolve(absolute.getFileName()).normalize();
-    }
-
-    private Sources sources(Environment environment) throws IOException {
+    private Sources sources(Environment environment, RepositoryLabel label) throws IOException {
         return new Sources(
                 data == null
-                        ? NodeSource.of(connection, stale, copying.bytesPerSecond())
+                        ? NodeSource.of(connection, stale, copying.bytesPerSecond(), label)
                         : List.of(StoppedStoreSource.open(environment, data, copying.workDirectory(console))));
     }
 
-    private BackupCreation.Result create(Destination destination, Sources sources, Environment environment)
+    private BackupCreation.Result create(Repository repository, Sources sources, Environment environment)
             throws IOException {
         try (var _ = new Interruptible(console, "Interrupted. Repeat the command to continue the backup.");
                 TaskProgress progress = new TaskProgress(console)) {
+            Destination destination = copying.destination(repository, location.cipher(console, environment));
             TaskContext context = new TaskContext(environment, Pause.REAL, progress);
             return BackupCreation.create(destination, sources.all(), copying.workDirectory(console), context);
+        } catch (IOException | RuntimeException e) {
+            sources.ended(Attempt.Task.BACKUP, e);
+            throw e;
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.cli.backup;
 
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
@@ -80,10 +81,23 @@ final class BackupRunCommand implements Callable<Integer> {
         Usage.unlessWithin("--interval", interval, Duration.ofMillis(10), Duration.ofMinutes(30), Durations::show);
         Environment environment = Environment.system();
         try (Repository repository = location.repository(console, environment)) {
-            Destination destination = copying.destination(repository, location.cipher(console, environment));
-            try (Sources sources = new Sources(NodeSource.of(connection, false, copying.bytesPerSecond()));
-                    Interruptible signals = Interruptible.service(console, NOT_ARCHIVED);
-                    TaskProgress shown = new TaskProgress(console)) {
+            RepositoryLabel label = location.label(repository, console);
+            label.setInterval(interval);
+            try (Sources sources = new Sources(NodeSource.of(connection, false, copying.bytesPerSecond(), label))) {
+                try {
+                    return run(repository, sources, environment);
+                } catch (IOException | RuntimeException e) {
+                    sources.ended(Attempt.Task.ARCHIVE, e);
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private int run(Repository repository, Sources sources, Environment environment) throws IOException {
+        Destination destination = copying.destination(repository, location.cipher(console, environment));
+        try (Interruptible signals = Interruptible.service(console, NOT_ARCHIVED);
+                TaskProgress shown = new TaskProgress(console)) {
                 ProgressListener progress = new Timed(shown, environment.wallClock());
                 progress.note("Backing up to " + repository.location() + ": a backup every " + Reports.length(every)
                         + ", and the log every " + Reports.length(interval) + ". "
@@ -96,8 +110,7 @@ final class BackupRunCommand implements Callable<Integer> {
                                 : new BackupRun.Schedule(every, interval, keep.length(), keep.mayMeanMonths()),
                         copying.workDirectory(console),
                         new TaskContext(environment, Pause.REAL, progress));
-                return runUntilStopped(run, signals, progress);
-            }
+            return runUntilStopped(run, signals, progress);
         }
     }
 

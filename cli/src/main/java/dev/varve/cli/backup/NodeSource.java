@@ -1,5 +1,8 @@
 package dev.varve.cli.backup;
 
+import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.EntryMark;
@@ -57,7 +60,15 @@ public final class NodeSource implements BackupSource {
     /** True if the last request for the log got only a part of it. */
     private final AtomicBoolean hasMoreLog = new AtomicBoolean();
 
-    private NodeSource(NodeRequests node, Duration timeout, boolean stale, long bytesPerSecond) {
+    /** Null if the reports name no repository. */
+    private final @Nullable RepositoryLabel label;
+
+    /** The attempts that the node was told last. */
+    private volatile List<Attempt> told = List.of();
+
+    private NodeSource(
+            NodeRequests node, Duration timeout, boolean stale, long bytesPerSecond, @Nullable RepositoryLabel label) {
+        this.label = label;
         this.node = node;
         // The node gives up before this command does, and so can say why.
         Duration ofNode =
@@ -79,6 +90,12 @@ public final class NodeSource implements BackupSource {
      * @throws Usage if an option is wrong
      */
     public static List<BackupSource> of(ConnectionOptions connection, boolean stale, long bytesPerSecond) {
+        return of(connection, stale, bytesPerSecond, null);
+    }
+
+    /** Like the other method, for sources whose reports name their repository. */
+    static List<BackupSource> of(
+            ConnectionOptions connection, boolean stale, long bytesPerSecond, @Nullable RepositoryLabel label) {
         if (bytesPerSecond != 0 && bytesPerSecond < BackupHold.BYTES_PER_SECOND_MIN) {
             throw new Usage("--bytes-per-second must be at least " + (BackupHold.BYTES_PER_SECOND_MIN >> 10)
                     + "KiB, or 0 for no limit.");
@@ -90,7 +107,7 @@ public final class NodeSource implements BackupSource {
         return urls.stream()
                 .distinct()
                 .<BackupSource>map(url -> new NodeSource(
-                        new NodeRequests(connection, url.toString()), connection.timeout(), stale, bytesPerSecond))
+                        new NodeRequests(connection, url.toString()), connection.timeout(), stale, bytesPerSecond, label))
                 .toList();
     }
 
@@ -201,7 +218,32 @@ public final class NodeSource implements BackupSource {
         RepositoryStatus.Drill drill = last == null
                 ? null
                 : new RepositoryStatus.Drill(last.time(), last.duration(), last.moment(), last.error());
-        String json = new RepositoryStatus(null, progress, null, List.of(), List.of(), drill).toJson();
+        put(
+                label == null
+                        ? new RepositoryStatus(null, progress, null, List.of(), List.of(), drill)
+                        : new RepositoryStatus(
+                                label.place(status.backups()), progress, label.interval(), List.of(), List.of(), drill));
+    }
+
+    /** A success is sent only once, so that it does not end the failure of another command again and again. */
+    @Override
+    public void reportAttempts(List<Attempt> attempts) throws IOException {
+        List<RepositoryStatus.Failure> failures = attempts.stream()
+                .flatMap(attempt -> Stream.ofNullable(attempt.error())
+                        .map(error -> new RepositoryStatus.Failure(attempt.task().label(), attempt.since(), error, null)))
+                .toList();
+        List<String> succeeded = attempts.stream()
+                .map(attempt -> attempt.task().label())
+                .filter(task -> failures.stream().noneMatch(failure -> failure.task().equals(task)))
+                .toList();
+        if (label != null && !(failures.isEmpty() && attempts.equals(told))) {
+            put(new RepositoryStatus(label.place(), BackupProgress.NONE, null, failures, succeeded, null));
+            told = attempts;
+        }
+    }
+
+    private void put(RepositoryStatus report) throws IOException {
+        String json = report.toJson();
         node.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 

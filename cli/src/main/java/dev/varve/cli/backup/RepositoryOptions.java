@@ -60,6 +60,11 @@ public final class RepositoryOptions {
         return new DirectoryRepository(environment, new Paths(console.environment()).convert(location));
     }
 
+    /** Returns what names the repository in reports to the nodes. */
+    RepositoryLabel label(Repository repository, Console console) {
+        return new RepositoryLabel(repository, repository instanceof DirectoryRepository ? null : bucket.host(console));
+    }
+
     /** Returns the cipher of the repository's key, or null if no key is given. */
     public @Nullable ObjectCipher cipher(Console console, Environment environment) {
         String named = console.environment().getOrDefault(KEY_VARIABLE, "");

@@ -1,5 +1,6 @@
 package dev.varve.cli.bucket;
 
+import java.util.Locale;
 import dev.varve.backup.repository.Repository;
 import dev.varve.cli.Console;
 import dev.varve.cli.Usage;
@@ -37,9 +38,18 @@ public final class BucketOptions {
             return null;
         }
         BucketAddress address = BucketAddress.parse(location);
+        return S3Repository.open(address, url(console), console.environment(), console.defaultChains(), Patience.USUAL);
+    }
+
+    /** Returns the host of the store that has the buckets, with its port. */
+    public String host(Console console) {
+        URI url = url(console);
+        return url == null ? "s3.amazonaws.com" : url.getAuthority().toLowerCase(Locale.ROOT);
+    }
+
+    private @Nullable URI url(Console console) {
         String named = console.environment().getOrDefault(VARIABLE, "");
-        URI url = endpoint != null ? url(OPTION, endpoint) : named.isEmpty() ? null : url(VARIABLE, named);
-        return S3Repository.open(address, url, console.environment(), console.defaultChains(), Patience.USUAL);
+        return endpoint != null ? url(OPTION, endpoint) : named.isEmpty() ? null : url(VARIABLE, named);
     }
 
     private static URI url(String source, String text) {

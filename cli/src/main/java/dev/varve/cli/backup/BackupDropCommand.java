@@ -1,0 +1,55 @@
+package dev.varve.cli.backup;
+
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
+import dev.varve.client.RefusedException;
+import dev.varve.client.VarveClient;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RequestTarget;
+import dev.varve.protocol.Routes;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Makes the nodes forget a repository. */
+@Command(
+        name = "drop",
+        description = {
+            "Removes a repository from the status, which ends its warnings and alarms.",
+            "It deletes no backup. The next report about the repository adds it again. Needs the right admin."
+        })
+final class BackupDropCommand implements Callable<Integer> {
+
+    private final Console console;
+
+    @Parameters(paramLabel = "NAME", description = "The name that 'varve backup status' shows.")
+    private String name = "";
+
+    @Mixin
+    private ConnectionOptions connection = new ConnectionOptions();
+
+    BackupDropCommand(Console console) {
+        this.console = console;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        RequestTarget target = new RequestTarget(Routes.BACKUP_STATUS).with(QueryParameters.REPOSITORY, name);
+        try (VarveClient client = connection.connect()) {
+            var _ = client.document("DELETE", target.text(), null, null);
+        } catch (RefusedException e) {
+            if (e.code().equals(ErrorCode.METHOD_NOT_ALLOWED.code())) {
+                throw new Failure("The server is too old for this command. It forgets its status when it restarts.");
+            }
+            throw e;
+        }
+        console.println("Dropped " + Printable.of(name) + " from the status. Its backups were not touched.");
+        return ExitCode.OK;
+    }
+}
