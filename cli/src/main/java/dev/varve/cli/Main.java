@@ -1,6 +1,5 @@
 package dev.varve.cli;
 
-import dev.varve.cli.insight.EventsCommand;
 import dev.varve.cli.backup.BackupCommand;
 import dev.varve.cli.backup.RestoreCommand;
 import dev.varve.cli.bench.BenchCommand;
@@ -8,6 +7,7 @@ import dev.varve.cli.cluster.ClusterCommand;
 import dev.varve.cli.cluster.DevClusterCommand;
 import dev.varve.cli.doctor.DoctorCommand;
 import dev.varve.cli.insight.DuCommand;
+import dev.varve.cli.insight.EventsCommand;
 import dev.varve.cli.insight.SlowCommand;
 import dev.varve.cli.insight.TopCommand;
 import dev.varve.cli.inspect.InspectCommand;

@@ -1,9 +1,9 @@
 package dev.varve.backup.source;
 
-import java.util.List;
 import dev.varve.backup.format.BackupException;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.List;
 
 /**
  * One node or store from which backups are taken. Thread-safe: {@code backup run} archives the log during a backup.

@@ -10,6 +10,7 @@ import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import java.io.IOException;
@@ -23,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -210,9 +212,23 @@ public final class BackupRun {
     public Duration report() throws IOException {
         boolean checked = checking.attempt(this::check, () -> false);
         Survey last = survey;
-        if (last != null && isAccepted()) {
-            reporting.attempt(() -> StatusReport.send(checked ? status(last) : last.status(), sources), () -> false);
-        }
+        boolean accepted = isAccepted();
+        List<Attempt> attempts = Stream.of(
+                        checking.lastAttempt(Attempt.Task.ARCHIVE),
+                        archiving.lastAttempt(Attempt.Task.ARCHIVE),
+                        backingUp.lastAttempt(Attempt.Task.BACKUP),
+                        pruning.lastAttempt(Attempt.Task.PRUNE))
+                .flatMap(attempt -> attempt)
+                .filter(attempt -> accepted || attempt.error() != null)
+                .toList();
+        reporting.attempt(
+                () -> {
+                    if (last != null && accepted) {
+                        StatusReport.send(checked ? status(last) : last.status(), sources);
+                    }
+                    StatusReport.sendAttempts(attempts, sources);
+                },
+                () -> false);
         return Collections.min(List.of(schedule.interval(), REPOSITORY_CHECKS));
     }
 

@@ -1,15 +1,15 @@
 package dev.varve.backup.tasks;
 
-import dev.varve.backup.source.Attempt;
-import java.util.stream.Stream;
-import java.time.Instant;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.Pause;
+import dev.varve.backup.source.Attempt;
 import dev.varve.storage.format.UnsupportedVersionException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Work that is repeated for ever. It notes a failure when it begins, changes and ends, and every ten minutes. */
@@ -77,7 +77,11 @@ final class Job {
     private void ended(@Nullable String error) {
         Outcome last = outcome;
         boolean goesOn = last != null && (last.error == null) == (error == null);
-        outcome = new Outcome(last != null && goesOn ? last.since : context.environment().wallClock().instant(), error);
+        outcome = new Outcome(
+                last != null && goesOn
+                        ? last.since
+                        : context.environment().wallClock().instant(),
+                error);
     }
 
     /** Returns how the last attempt has ended, as one at the given task; nothing before the first one. */

@@ -1,6 +1,7 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import java.io.IOException;
@@ -48,10 +49,23 @@ public final class StatusReport {
      * @throws IOException if no node took it
      */
     public static void send(BackupStatus status, List<? extends BackupSource> sources) throws IOException {
+        toAll(sources, source -> source.report(status));
+    }
+
+    /** Like {@link #send}, for the outcomes of tasks. */
+    static void sendAttempts(List<Attempt> attempts, List<? extends BackupSource> sources) throws IOException {
+        toAll(sources, source -> source.reportAttempts(attempts));
+    }
+
+    private interface Report {
+        void sendTo(BackupSource source) throws IOException;
+    }
+
+    private static void toAll(List<? extends BackupSource> sources, Report report) throws IOException {
         List<IOException> failures = new ArrayList<>();
         for (BackupSource source : sources) {
             try {
-                source.report(status);
+                report.sendTo(source);
             } catch (IOException e) {
                 failures.add(e);
             }

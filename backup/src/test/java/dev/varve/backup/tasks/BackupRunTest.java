@@ -237,6 +237,30 @@ class BackupRunTest {
     }
 
     @Test
+    void aRepositoryThatIsAwayIsReportedFromTheStartUntilItIsBack() throws IOException {
+        boolean[] away = {true};
+        Repository repository = scene.repository.watchedBy(call -> {
+            if (away[0]) {
+                throw new IOException("The bucket is away.");
+            }
+        });
+        BackupRun run = scene.run(repository, null, scene.node);
+        Instant began = scene.clock.instant();
+        Scene.step(run);
+        scene.clock.advance(Duration.ofHours(1));
+        Scene.step(run);
+        assertThat(scene.node.attempts).isNotEmpty().allSatisfy(attempt -> {
+            assertThat(attempt.error()).contains("The bucket is away.");
+            assertThat(attempt.since()).isBefore(began.plusSeconds(60));
+        });
+
+        away[0] = false;
+        scene.clock.advance(Duration.ofHours(1));
+        scene.archive(run, 2, 1);
+        assertThat(scene.node.attempts).isNotEmpty().allMatch(attempt -> attempt.error() == null);
+    }
+
+    @Test
     void aServerThatIsDownAtFirstIsAwaited() throws IOException {
         scene.node.down = true;
         BackupRun run = scene.startRun();

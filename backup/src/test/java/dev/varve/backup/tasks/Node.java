@@ -1,6 +1,7 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.backup.source.Hold;
@@ -28,6 +29,7 @@ final class Node implements BackupSource {
     volatile boolean leads = true;
     volatile @Nullable IOException refusal;
     volatile @Nullable BackupStatus status;
+    volatile List<Attempt> attempts = List.of();
     Network network = Hold::read;
     int openHolds;
 
@@ -122,5 +124,11 @@ final class Node implements BackupSource {
     public void report(BackupStatus next) throws IOException {
         reach();
         status = next;
+    }
+
+    @Override
+    public void reportAttempts(List<Attempt> next) throws IOException {
+        reach();
+        attempts = next;
     }
 }

@@ -1,12 +1,12 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.source.Attempt;
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.StoppedStoreSource;
 import dev.varve.backup.tasks.BackupCreation;
 import dev.varve.backup.tasks.Destination;

@@ -24,7 +24,7 @@ import picocli.CommandLine.Mixin;
         description = {
             "Tells the nodes what a repository can restore, and when it was verified.",
             "The console, 'varve doctor' and the metrics show that. 'create' and 'run' report it themselves, so use"
-                    + " this command after 'verify' or 'prune', or after all nodes have restarted."
+                    + " this command after 'verify' or 'prune'."
         })
 final class BackupReportCommand implements Callable<Integer> {
 
@@ -47,20 +47,20 @@ final class BackupReportCommand implements Callable<Integer> {
         try (Repository repository = location.repository(console, environment)) {
             status = StatusReport.of(
                     Catalog.read(OpenRepository.open(repository, location.cipher(console, environment))));
+            send(status, location.label(repository, console), connection);
         }
-        send(status, connection);
         console.println("Reported " + Reports.count(status.backups().size(), "backup") + " and "
                 + Reports.count(status.periods().size(), "period") + ".");
         return ExitCode.OK;
     }
 
     /** Sends a status to the nodes, unless it belongs to another store. */
-    static void send(BackupStatus status, ConnectionOptions connection) throws IOException {
+    static void send(BackupStatus status, RepositoryLabel label, ConnectionOptions connection) throws IOException {
         if (status.backups().isEmpty()) {
             throw new Failure("The repository has no backup, so nothing was reported. Run 'varve backup create'.");
         }
         requireIncarnation(status.backups().getLast().name().incarnation(), connection);
-        try (Sources sources = new Sources(NodeSource.of(connection, false, 0))) {
+        try (Sources sources = new Sources(NodeSource.of(connection, false, 0, label))) {
             StatusReport.send(status, sources.all());
         }
     }

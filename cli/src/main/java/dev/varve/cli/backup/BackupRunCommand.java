@@ -1,10 +1,10 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.source.Attempt;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.tasks.BackupRun;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.TaskContext;
@@ -98,18 +98,18 @@ final class BackupRunCommand implements Callable<Integer> {
         Destination destination = copying.destination(repository, location.cipher(console, environment));
         try (Interruptible signals = Interruptible.service(console, NOT_ARCHIVED);
                 TaskProgress shown = new TaskProgress(console)) {
-                ProgressListener progress = new Timed(shown, environment.wallClock());
-                progress.note("Backing up to " + repository.location() + ": a backup every " + Reports.length(every)
-                        + ", and the log every " + Reports.length(interval) + ". "
-                        + describeKeep(environment.wallClock().instant()));
-                BackupRun run = new BackupRun(
-                        destination,
-                        sources.all(),
-                        keep == null
-                                ? new BackupRun.Schedule(every, interval, null)
-                                : new BackupRun.Schedule(every, interval, keep.length(), keep.mayMeanMonths()),
-                        copying.workDirectory(console),
-                        new TaskContext(environment, Pause.REAL, progress));
+            ProgressListener progress = new Timed(shown, environment.wallClock());
+            progress.note("Backing up to " + repository.location() + ": a backup every " + Reports.length(every)
+                    + ", and the log every " + Reports.length(interval) + ". "
+                    + describeKeep(environment.wallClock().instant()));
+            BackupRun run = new BackupRun(
+                    destination,
+                    sources.all(),
+                    keep == null
+                            ? new BackupRun.Schedule(every, interval, null)
+                            : new BackupRun.Schedule(every, interval, keep.length(), keep.mayMeanMonths()),
+                    copying.workDirectory(console),
+                    new TaskContext(environment, Pause.REAL, progress));
             return runUntilStopped(run, signals, progress);
         }
     }

@@ -116,7 +116,10 @@ final class BackupVerifyCommand implements Callable<Integer> {
             return;
         }
         try {
-            BackupReportCommand.send(StatusReport.of(Catalog.read(open)).withDrill(drill), connection);
+            BackupReportCommand.send(
+                    StatusReport.of(Catalog.read(open)).withDrill(drill),
+                    location.label(open.objects(), console),
+                    connection);
             console.say("Reported the drill to the servers.");
         } catch (IOException | Failure | VarveException e) {
             console.say("Warning: the servers were not told of the drill. " + ErrorMessage.of(e));

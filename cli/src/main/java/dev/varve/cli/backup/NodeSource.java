@@ -1,11 +1,9 @@
 package dev.varve.cli.backup;
 
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Stream;
-import dev.varve.backup.source.Attempt;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.backup.source.Hold;
@@ -43,6 +41,8 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** One running server or node, reached over HTTP. It sends each request once; the caller repeats it. Thread-safe. */
 public final class NodeSource implements BackupSource {
@@ -107,7 +107,11 @@ public final class NodeSource implements BackupSource {
         return urls.stream()
                 .distinct()
                 .<BackupSource>map(url -> new NodeSource(
-                        new NodeRequests(connection, url.toString()), connection.timeout(), stale, bytesPerSecond, label))
+                        new NodeRequests(connection, url.toString()),
+                        connection.timeout(),
+                        stale,
+                        bytesPerSecond,
+                        label))
                 .toList();
     }
 
@@ -222,7 +226,12 @@ public final class NodeSource implements BackupSource {
                 label == null
                         ? new RepositoryStatus(null, progress, null, List.of(), List.of(), drill)
                         : new RepositoryStatus(
-                                label.place(status.backups()), progress, label.interval(), List.of(), List.of(), drill));
+                                label.place(status.backups()),
+                                progress,
+                                label.interval(),
+                                List.of(),
+                                List.of(),
+                                drill));
     }
 
     /** A success is sent only once, so that it does not end the failure of another command again and again. */
@@ -230,11 +239,13 @@ public final class NodeSource implements BackupSource {
     public void reportAttempts(List<Attempt> attempts) throws IOException {
         List<RepositoryStatus.Failure> failures = attempts.stream()
                 .flatMap(attempt -> Stream.ofNullable(attempt.error())
-                        .map(error -> new RepositoryStatus.Failure(attempt.task().label(), attempt.since(), error, null)))
+                        .map(error ->
+                                new RepositoryStatus.Failure(attempt.task().label(), attempt.since(), error, null)))
                 .toList();
         List<String> succeeded = attempts.stream()
                 .map(attempt -> attempt.task().label())
-                .filter(task -> failures.stream().noneMatch(failure -> failure.task().equals(task)))
+                .filter(task ->
+                        failures.stream().noneMatch(failure -> failure.task().equals(task)))
                 .toList();
         if (label != null && !(failures.isEmpty() && attempts.equals(told))) {
             put(new RepositoryStatus(label.place(), BackupProgress.NONE, null, failures, succeeded, null));

@@ -1,6 +1,7 @@
 package dev.varve.cli.backup;
 
 import dev.varve.backup.format.Marker;
+import dev.varve.backup.format.ObjectInput;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.protocol.RepositoryStatus.Place;
@@ -81,7 +82,7 @@ final class RepositoryLabel {
     Place place(List<BackupStatus.Listed> backups) {
         Reading last = reading;
         if (!backups.isEmpty() && (last == null || !last.backups.equals(backups))) {
-            try (InputStream in = repository.get(Marker.OBJECT)) {
+            try (InputStream in = new ObjectInput(Marker.OBJECT, repository.get(Marker.OBJECT))) {
                 reading = new Reading(backups, Marker.read(in).id());
             } catch (IOException e) {
                 return new Place(location, host, null); // The location identifies it, too.

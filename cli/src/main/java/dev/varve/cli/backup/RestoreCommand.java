@@ -207,6 +207,11 @@ public final class RestoreCommand implements Callable<Integer> {
                 }
                 signals.setMessage("The store is restored, and can be started. Give 'varve backup' the option --accept "
                         + BackupName.incarnationText(result.incarnation()) + ".");
+                RestoreEvents.ofStore(
+                        console,
+                        environment,
+                        directory.toAbsolutePath(),
+                        result.moment().time());
                 LaterUsers later = dropUsers ? new LaterUsers(List.of(), true) : laterUsers(open, result);
                 var _ = Thread.interrupted(); // An interrupt could close standard output.
                 report.restored(result, options, later, environment.wallClock().instant());
@@ -262,6 +267,10 @@ public final class RestoreCommand implements Callable<Integer> {
                     }
                 }
                 report.finish(restored.moment(), environment.wallClock().instant());
+                if (yes && report.writes() > 0) {
+                    RestoreEvents.ofKeys(
+                            console, client, rules.prefix(), restored.moment().time());
+                }
                 if (report.writes() + report.failures() == 0
                         && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
                     console.out().flush();

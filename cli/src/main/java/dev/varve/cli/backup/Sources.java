@@ -1,14 +1,14 @@
 package dev.varve.cli.backup;
 
-import org.jspecify.annotations.Nullable;
-import java.io.InterruptedIOException;
-import dev.varve.storage.io.Environment;
-import dev.varve.cli.ErrorMessage;
 import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.storage.io.Environment;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The sources of a command, which it closes together. */
 record Sources(List<? extends BackupSource> all) implements Closeable {

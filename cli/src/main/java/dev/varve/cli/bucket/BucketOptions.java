@@ -1,11 +1,11 @@
 package dev.varve.cli.bucket;
 
-import java.util.Locale;
 import dev.varve.backup.repository.Repository;
 import dev.varve.cli.Console;
 import dev.varve.cli.Usage;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

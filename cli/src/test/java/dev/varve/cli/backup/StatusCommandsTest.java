@@ -73,7 +73,9 @@ class StatusCommandsTest {
         output("backup", "report", repository + "/../backups");
         output("backup", "create", repository + "2");
         assertThat(output("backup", "status", "-o", "raw").lines()).containsExactly(repository, repository + "2");
-        assertThat(status().getFirst().repository()).extracting(RepositoryStatus.Place::id).isNotNull();
+        assertThat(status().getFirst().repository())
+                .extracting(RepositoryStatus.Place::id)
+                .isNotNull();
 
         output("backup", "drop", repository);
         assertThat(output("backup", "status", "-o", "raw").lines()).containsExactly(repository + "2");
