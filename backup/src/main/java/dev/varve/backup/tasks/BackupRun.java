@@ -397,7 +397,8 @@ public final class BackupRun {
 
     private void held(Backup backup) throws IOException {
         open();
-        if (!Objects.requireNonNull(opened).repository().exists()) {
+        Opened open = opened;
+        if (open == null || !open.repository().exists()) {
             startOver();
         }
         Objects.requireNonNull(opened).archiver().begin(backup);

@@ -236,7 +236,8 @@ final class RepositoryLock implements AutoCloseable {
         }
         if (context.hasPassed(GIVE_UP, written)) {
             throw new IOException(
-                    "The " + kind + " could not rewrite its lock for five minutes, and has stopped. Repeat it.",
+                    "The " + (kind.equals(PRUNE) ? PRUNE : BACKUP)
+                            + " could not rewrite its lock for five minutes, and has stopped. Repeat it.",
                     failure);
         }
     }

@@ -108,11 +108,32 @@ public abstract class RepositoryContract {
         assertThat(repository.list("log")).isEmpty();
         assertThat(repository.list("log/a/1").stream().map(object -> object.name() + " " + object.sizeBytes()))
                 .containsExactlyInAnyOrder("log/a/1/x 1", "log/a/1/y 3");
+        assertThat(repository.isListed("log/a/1/x")).isTrue();
         repository.deleteAll(List.of("log/a/1/x", "log/a/1/never"));
+        assertThat(repository.isListed("log/a/1/x")).isFalse();
         repository.delete("log/a/1/x");
         assertThat(repository.list("log/a/1"))
                 .extracting(Repository.Listed::simpleName)
                 .containsExactly("y");
+    }
+
+    @Test
+    void firstBackupsThatStartTogetherShareOneRepository() throws IOException {
+        Scene scene = scene();
+        scene.server.write(10);
+        Interleaving commands = new Interleaving();
+        for (int i = 0; i < 3; i++) {
+            commands.add(watcher -> create(scene, watcher));
+        }
+        for (int calls = 0; !commands.running().isEmpty(); calls++) {
+            assertThat(calls).isLessThan(1_000);
+            commands.running().forEach(Interleaving.Actor::step);
+        }
+        assertThat(commands.failures()).isEmpty();
+        assertThat(scene.notes).filteredOn(note -> note.startsWith("Created")).hasSize(1);
+        assertThat(scene.catalog().backups()).hasSize(3);
+        assertThat(scene.verify().damage()).isEmpty();
+        scene.assertRestoresLatest();
     }
 
     @Test

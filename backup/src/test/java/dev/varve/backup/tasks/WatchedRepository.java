@@ -82,6 +82,12 @@ final class WatchedRepository implements Repository {
     }
 
     @Override
+    public boolean isListed(String name) throws IOException {
+        watcher.before("list " + name);
+        return repository.isListed(name);
+    }
+
+    @Override
     public List<String> folders(String folder) throws IOException {
         watcher.before("folders " + folder);
         return repository.folders(folder);
