@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { closeBrowser, openTab } from './harness/browser.js';
 import { startCluster, startServer } from './harness/servers.js';
 import { readCommandLine } from './harness/setup.js';
-import { fillShop } from './harness/shop.js';
+import { fillShop, reportBackups } from './harness/shop.js';
 import { VIEWS } from './harness/views.js';
 
 const { values, positionals } = readCommandLine(`Usage: bench/console [OPTION]... [PAGE]...
@@ -54,6 +54,7 @@ function median(numbers) {
 
 const server = await (values.cluster ? startCluster() : startServer());
 await fillShop(server, 100);
+await reportBackups(server);
 const views = VIEWS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
 const faults = [];
 const open = (view) => openTab(server.url, view.address, faults, { secret: server.secret });

@@ -20,8 +20,8 @@ export async function submit(dialog, name) {
   await dialog.page().locator('dialog').waitFor({ state: 'detached' }); // A closed dialog loses its role earlier.
 }
 
-/** Copies the `curl` or `varve` command in `scope`, runs it in bash with further `words`, and returns its output. */
-export async function paste(server, scope, program, words = '') {
+/** Copies the command of this name in `scope`, runs it in bash with further `words`, and returns its output. */
+export async function paste(server, scope, program, words = '', cwd = undefined) {
   const page = scope.page();
   await page.evaluate(() => navigator.clipboard.writeText(''));
   await press(scope, `Copy the ${program} command`);
@@ -33,5 +33,5 @@ export async function paste(server, scope, program, words = '') {
     ...(server.secret && { VARVE_SECRET: server.secret, VARVE_TLS_CA: server.caFile, CURL_CA_BUNDLE: server.caFile }),
   };
   const script = `varve() { "$VARVE" "$@"; }\ncurl() { command curl --fail --noproxy '*' "$@"; }\n${command} ${words}`;
-  return (await promisify(execFile)('bash', ['-c', script], { env, timeout: PATIENCE_MS })).stdout;
+  return (await promisify(execFile)('bash', ['-c', script], { env, cwd, timeout: PATIENCE_MS })).stdout;
 }

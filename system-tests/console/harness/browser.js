@@ -42,13 +42,14 @@ export async function closeBrowser() {
  * @param {string} view such as `#/keys?prefix=app/`
  * @param {string[]} faults
  */
-export async function openTab(base, view, faults, { secret, scheme = 'light', width = 1280, height = 800 } = {}) {
+export async function openTab(base, view, faults, options = {}) {
+  const { secret, scheme = 'light', width = 1280, height = 800, timezone = 'UTC' } = options;
   const context = await (await browser()).newContext({
     ignoreHTTPSErrors: true,
     colorScheme: scheme,
     viewport: { width, height },
     locale: 'en-US',
-    timezoneId: 'UTC',
+    timezoneId: timezone,
     permissions: ['clipboard-read', 'clipboard-write'],
   });
   context.setDefaultTimeout(PATIENCE_MS);

@@ -118,10 +118,13 @@ class Server {
     for (const node of this.nodes) await this.call('GET', '/readyz', { node });
   }
 
-  /** Removes the keys and users that an earlier test has left. */
+  /** Removes the keys, repositories and users that an earlier test has left. */
   async reset() {
     await this.ready();
     await this.call('DELETE', '/v1/keys?all=true');
+    for (const { name } of (await this.json('/v1/backup/status')).repositories) {
+      await this.call('DELETE', `/v1/backup/status?repository=${escaped(name)}`);
+    }
     for (const { name } of (await this.json('/v1/users')).users) {
       if (name === 'anonymous' || (this.secret && name === ADMIN)) continue;
       await eventually(async () => [204, 404].includes((await this.request('DELETE', `/v1/users/${name}`)).status));

@@ -51,6 +51,9 @@ export async function fillShop(server, scale) {
   await server.redisAll([
     ['HSET', 'carts/1042', 'P-1003', 2, 'P-1007', 1, 'P-1011', 4],
     ['ZADD', 'bestsellers', ...GOODS.flatMap((name) => [below(900), name])],
+    ...NAMES.map((name) => ['XADD', 'signups', '*', 'name', name, 'city', oneOf(CITIES)]),
+    ['XGROUP', 'CREATE', 'signups', 'mailer', '0'],
+    ['XREADGROUP', 'GROUP', 'mailer', 'worker-1', 'COUNT', 2, 'STREAMS', 'signups', '>'],
     ['RPUSH', 'queues/mail', ...NAMES.map((name) => `{"template":"receipt","to":"${name}"}`)],
   ]);
   const secrets = {
@@ -68,8 +71,12 @@ export async function reportBackups(server) {
   const periods = [{ from: ago(720), to: ago(310) }, { from: ago(270), to: ago(0) }];
   const backups = [720, 600, 480, 360, 270, 174, 78, 6]
     .map((hours, n) => ({ name: `backup-${n}`, time: ago(hours), sizeBytes: 12_000_000, spoiled: false }));
-  const body = { backup: ago(6), archive: ago(0), verified: ago(30), periods, backups };
-  for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body });
+  const repository = { location: 's3://shop-backups/varve', host: 's3.example.com' };
+  const drill = { time: ago(30), durationMillis: 81_000, moment: ago(30.1) };
+  const intervalMillis = 1_800_000; // With the usual interval, this one report would be outdated after five minutes.
+  await server.call('PUT', '/v1/backup/status', {
+    body: { repository, backup: ago(6), archive: ago(0), verified: ago(30), periods, backups, drill, intervalMillis },
+  });
 }
 
 /** Starts clients that send about a thousand requests a second, and returns a function that stops them. */

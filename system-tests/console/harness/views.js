@@ -11,7 +11,7 @@ export const VIEWS = [
   {
     name: 'overview',
     address: '#/overview',
-    parts: (page) => [table(page, 'Nodes'), page.locator('canvas')],
+    parts: (page) => [table(page, 'Nodes'), table(page, 'Recent events'), page.locator('canvas')],
     dialogs: [],
   },
   {
@@ -19,6 +19,12 @@ export const VIEWS = [
     address: `#/keys?key=${PRODUCT}`,
     parts: (page) => [table(page, 'Keys'), page.getByText('"currency"')],
     dialogs: ['New key', 'Edit', 'Set expiry', 'Delete', 'Delete prefix'],
+  },
+  {
+    name: 'stream',
+    address: '#/keys?key=signups',
+    parts: (page) => [table(page, 'Consumer groups'), table(page, 'Members')],
+    dialogs: [],
   },
   {
     name: 'live',
@@ -33,6 +39,12 @@ export const VIEWS = [
     dialogs: [/^[\d.,]+\sm?s$/],
   },
   {
+    name: 'events',
+    address: '#/events',
+    parts: (page) => [table(page, 'Events')],
+    dialogs: [],
+  },
+  {
     name: 'cluster',
     address: '#/cluster',
     parts: (page) => [page.getByText(/^Disk:/), page.getByRole('button', { name: 'Compare' })],
@@ -42,8 +54,14 @@ export const VIEWS = [
     name: 'storage',
     address: '#/storage',
     parts: (page) => [table(page, 'Space by prefix'), table(page, 'Live and dead bytes'),
-      page.getByText('What can be restored'), page.getByText('No damage is known')],
+      page.getByText('No damage is known')],
     dialogs: ['Scrub'],
+  },
+  {
+    name: 'backups',
+    address: '#/backups',
+    parts: (page) => [page.getByText('Last drill'), table(page, 'Periods that can be restored')],
+    dialogs: [/^Drop/],
   },
   {
     name: 'users',

@@ -1,7 +1,7 @@
 // Every page and its dialogs: axe-core in light and dark, a width of 400 px, and use by keyboard alone.
 import assert from 'node:assert/strict';
 import { assertAccessible, eventually, test } from '../harness/index.js';
-import { PRODUCT, fillShop, putSlowly } from '../harness/shop.js';
+import { PRODUCT, fillShop, putSlowly, reportBackups } from '../harness/shop.js';
 import { VIEWS, loaded, opener, visit } from '../harness/views.js';
 
 /** More than any page has controls. */
@@ -43,6 +43,7 @@ async function checkDialog(page, name) {
 
 test.cluster('all pages and dialogs are accessible, fit 400 px, and work by keyboard', async ({ server, open }) => {
   await fillShop(server, 1);
+  await reportBackups(server);
   await putSlowly(server, 'thumbnails/upload', 300);
   // Busy keys are found by samples.
   await eventually(async () => {
@@ -73,8 +74,9 @@ test('the pages of an empty server are accessible, and the keyboard reaches them
   const page = await open();
   const navigation = page.getByRole('navigation', { name: 'Pages' });
   const contents = {
-    Keys: 'The store is empty', Live: 'Changes appear here', Load: 'Busiest keys', Cluster: 'This is a single server',
-    Storage: 'The store is empty', Users: 'Requests need no secret', Overview: 'Findings',
+    Keys: 'The store is empty', Live: 'Changes appear here', Load: 'Busiest keys', Events: 'node1',
+    Cluster: 'This is a single server', Storage: 'The store is empty', Backups: 'No backup has been reported',
+    Users: 'Requests need no secret', Overview: 'Findings',
   };
   for (const [name, content] of Object.entries(contents)) {
     await tabTo(page, navigation.getByRole('link', { name }));

@@ -90,7 +90,7 @@ test('hostile folders, members and prefixes of rights are shown as text', async 
   const valid = PIECES.filter(({ data }) => Buffer.from(String(data)).equals(data));
   await server.addUser('__proto__', valid.map(({ data }) => ({ read: String(data) })));
 
-  const page = await open('#/keys?key=list');
+  const page = await open('#/keys?key=list&separator=/');
   const has = (selector, pieces, text) => eventually(async () => assert.deepEqual(
     (await page.locator(selector).allTextContents()).sort(), pieces.map(({ shown }) => text(shown)).sort()));
   await has('td.item', PIECES, (shown) => shown);

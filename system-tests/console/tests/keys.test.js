@@ -97,7 +97,7 @@ test.both('deletes a prefix after showing the count', async ({ server, open }) =
 
 test.both('walks the tree with sizes, searches, and goes back', async ({ server, open }) => {
   await server.putAll({ 'app/conf/a': 'x'.repeat(2038), 'app/user:1': '1', 'app/user:2': '22', city: 'Turku' });
-  const page = await open('#/keys');
+  const page = await open('#/keys?separator=/');
   await lists(page, ['app/', 'city']);
   await follow(page, 'app/');
   await page.getByRole('row', { name: /^conf\/\s+1\s+2\.0\sKiB$/ }).waitFor();
@@ -118,6 +118,46 @@ test.both('walks the tree with sizes, searches, and goes back', async ({ server,
   assert.equal(await page.getByLabel('Search by prefix').inputValue(), '');
 });
 
+test('folders end at a slash or a colon, unless one is chosen', async ({ server, open }) => {
+  await server.putAll([...Array.from({ length: 150 }, (_, i) => [`app/orders:${i}`, '']), ['session:1', '']]);
+  const page = await open('#/keys');
+  await lists(page, ['app/', 'session:']);
+  await page.getByRole('row', { name: /^session:\s+1\s/ }).waitFor();
+  await follow(page, 'app/');
+  await follow(page, 'orders:');
+  await eventually(async () =>
+    assert.deepEqual(await page.locator('.crumbs a').allTextContents(), ['All keys', 'app/', 'orders:']));
+
+  await follow(page, 'All keys');
+  await lists(page, ['app/', 'session:']);
+  await follow(page, '/');
+  await lists(page, ['app/', 'session:1']);
+  await follow(page, 'Both');
+  await lists(page, ['app/', 'session:']);
+});
+
+test('a stream shows its groups and newest entries, a sorted set its highest scores', async ({ server, open }) => {
+  const numbers = Array.from({ length: 60 }, (_, i) => i);
+  await server.redisAll([
+    ...numbers.map((i) => ['XADD', 'stream', `${1798020000007 + 1000 * i}-0`, 'n', i]),
+    ['XGROUP', 'CREATE', 'stream', '<b>mail', '0'],
+    ['XREADGROUP', 'GROUP', '<b>mail', 'ann', 'COUNT', 3, 'STREAMS', 'stream', '>'],
+    ['ZADD', 'zset', ...numbers.flatMap((i) => [i, `m${i}`])],
+  ]);
+  const page = await open('#/keys?key=stream');
+  const begins = (name, expected) => eventually(async () => assert.deepEqual(
+    await page.getByRole('table', { name }).getByRole('row').nth(1).getByRole('cell').allInnerTexts(), expected));
+  await begins('Consumer groups', ['<b>mail', '57', '3', '1', '2026-12-23 10:00:02.007\n1798020002007-0']);
+  await begins('Members', ['2026-12-23 10:00:59.007\n1798020059007-0', 'n 59']);
+
+  await follow(page, 'zset');
+  await begins('Members', ['m59', '59']);
+  await follow(page, 'Next items');
+  await begins('Members', ['m9', '9']);
+  await follow(page, 'Lowest first');
+  await begins('Members', ['m0', '0']);
+});
+
 test.both('shows Redis collections page by page, and other databases', async ({ server, open }) => {
   const jobs = Array.from({ length: 60 }, (_, i) => `job ${i}`);
   await server.redisAll([
@@ -128,14 +168,16 @@ test.both('shows Redis collections page by page, and other databases', async ({ 
   const page = await open('#/keys');
   const has = (expected) => eventually(async () =>
     assert.deepEqual(await page.getByRole('table', { name: 'Members' }).getByRole('cell').allTextContents(), expected));
-  await lists(page, ['@redis-db/3/user:', 'q:']);
-  await follow(page, '@redis-db/3/user:');
+  await lists(page, ['@redis-db/', 'q:']);
+  await page.getByLabel('Redis database').fill('3');
+  await follow(page, 'user:');
   await follow(page, '7');
   await shows(page, 'Ann');
   assert.match(await page.getByRole('region', { name: 'Chosen key' }).textContent(), /Redis database3/);
 
   await follow(page, 'All keys');
   await follow(page, 'q:');
+  assert.equal(await page.getByLabel('Redis database').inputValue(), '0');
   const cells = { hash: ['name', '\\xff'], set: ['red'], zset: ['ann', '12.5'], stream: ['1-1', 'city Turku'] };
   for (const [name, expected] of Object.entries({ ...cells, jobs: jobs.slice(0, 50) })) {
     await follow(page, name);
@@ -217,7 +259,7 @@ test('a return to a folder waits for its running count', async ({ server, open }
   await server.put('app/a', '1');
   const page = await open('#/live');
   const held = [];
-  await page.route(/admin\/usage\?separator/, (route) => void held.push(route));
+  await page.route(/admin\/usage\?limit/, (route) => void held.push(route));
   await page.getByRole('link', { name: 'Keys', exact: true }).click();
   await follow(page, 'app/');
   await lists(page, ['a']);

@@ -1,10 +1,13 @@
 // The leader is killed while each page is open. All pages continue without a reload.
 import assert from 'node:assert/strict';
 import { assertAccessible, eventually, test } from '../harness/index.js';
-import { PRODUCT, fillShop, putSlowly } from '../harness/shop.js';
+import { PRODUCT, fillShop, putSlowly, reportBackups } from '../harness/shop.js';
 import { VIEWS, loaded } from '../harness/views.js';
 
 const NEW_KEY = 'catalog/products/after-the-kill';
+
+/** Events outlast a test, so each test deletes a prefix of its own. */
+let round = 0;
 
 const notice = (page) => page.getByRole('alert').getByText('does not answer');
 
@@ -13,18 +16,22 @@ const NEWS = {
   overview: (page, leader) => page.getByRole('table', { name: 'Nodes' }).getByRole('row')
     .filter({ has: page.getByText(leader, { exact: true }) }).getByText('leader', { exact: true }),
   keys: (page) => page.getByRole('link', { name: 'after-the-kill' }),
+  stream: (page) => page.getByRole('cell', { name: 'name newcomer' }).first(),
   live: (page) => page.getByRole('link', { name: NEW_KEY }).first(),
   load: (page) => page.getByRole('link', { name: NEW_KEY }).first(),
+  events: (page) => page.getByText(`Keys that begin with gone/${round}/`),
   cluster: (page, leader) => page.getByRole('listitem').filter({ has: page.getByRole('heading', { name: leader }) })
     .getByText('leader', { exact: true }),
   storage: (page, leader, scrubs) => page.getByText('Scrubs', { exact: true }).locator('..')
     .getByText(String(scrubs), { exact: true }),
+  backups: (page) => page.getByRole('heading', { name: '/mnt/after-the-kill' }),
   users: (page) => page.getByRole('link', { name: 'newcomer' }),
 };
 
 /** Opens each page in a tab of its own, on this node. */
 async function openAll(server, open, node) {
   await fillShop(server, 1);
+  await reportBackups(server);
   await putSlowly(server, 'thumbnails/upload', 300, node);
   await eventually(async () => {
     await server.redisAll(Array(200).fill(['GET', PRODUCT]), { node });
@@ -53,6 +60,10 @@ async function killAsLeader(server, node) {
 async function assertContinued(server, node, tabs) {
   await server.call('PUT', '/v1/users/newcomer', { body: { rights: [] } });
   await server.put(NEW_KEY, 'new');
+  await eventually(() => server.redis('XADD', 'signups', '*', 'name', 'newcomer'));
+  await server.call('DELETE', `/v1/keys?prefix=gone/${++round}/`);
+  const repository = { location: '/mnt/after-the-kill', host: 'db1' };
+  await server.call('PUT', '/v1/backup/status', { body: { repository } });
   const before = (await server.json('/v1/admin/damage', { node })).passes;
   await server.call('POST', '/v1/admin/scrub', { node });
   await eventually(async () => (await server.json('/v1/admin/damage', { node })).passes > before);

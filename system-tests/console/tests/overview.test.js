@@ -16,7 +16,7 @@ test.both('Overview shows health, charts, nodes and findings', async ({ server, 
   });
   await page.waitForRequest(/history.*after=\d+/);
 
-  assert.equal(await page.locator('canvas').count(), 9);
+  assert.equal(await page.locator('canvas').count(), 10);
   await eventually(async () => {
     assert.equal(await page.getByRole('table', { name: 'Nodes' }).getByRole('row').count(), server.nodes.length + 1);
     const { findings } = await server.json('/v1/admin/findings?nodes=all');
@@ -89,6 +89,26 @@ test('Overview and Cluster show the lag that a node reports itself', async ({ se
   await page.getByRole('list', { name: 'Nodes' }).getByText('777', { exact: true }).waitFor();
 });
 
+test('the first sentence of Overview says what silent nodes mean for writes', async ({ open }) => {
+  const page = await open('#/users');
+  // A capital letter answers. V is a voter, L a learner, and U a node that has never answered.
+  const sentence = (nodes, leader = 'n1') => page.evaluate(async ([letters, leads]) => {
+    const { health } = await import('./pages/overview/health.js');
+    const members = [...letters].map((letter, i) => ({
+      id: `n${i + 1}`, reachable: letter < 'a', voter: /v/i.test(letter), role: letter === 'u' ? 'unknown' : 'follower',
+    }));
+    return health({ cluster: 'c', leader: leads, members }, [])[1];
+  }, [nodes, leader]);
+
+  assert.equal(await sentence('VVVVv'), 'n5 does not answer. Writes go on; 2 more failures stop them.');
+  assert.equal(await sentence('VVVvv'), 'n4 and n5 do not answer. Writes go on; one more failure stops them.');
+  assert.equal(await sentence('VVVl'), 'n4 does not answer. Writes go on; 2 more failures stop them.');
+  assert.equal(await sentence('VVu'), 'n3 does not answer. Writes go on; one more failure stops them.');
+  assert.equal(await sentence('Vvv'), 'n2 and n3 do not answer. Too few voters are left, so writes stop.');
+  assert.equal(await sentence('Vvv', null),
+    'n2 and n3 do not answer. The cluster has no leader, so it takes no writes.');
+});
+
 test.cluster('Overview names a follower that has stopped, until it is back', async ({ server, open }) => {
   const leader = await server.leader();
   const follower = server.nodes.find((node) => node !== leader);
@@ -97,7 +117,11 @@ test.cluster('Overview names a follower that has stopped, until it is back', asy
   const missing = page.getByText(`No data from ${follower.id}`);
   await missing.waitFor();
   await page.getByRole('row', { name: follower.id }).getByText('unreachable', { exact: true }).waitFor();
-  assert.doesNotMatch(await page.locator('.health').innerText(), /healthy/);
+  await page.locator('.health')
+    .getByText(`${follower.id} does not answer. Writes go on; one more failure stops them.`).waitFor();
+  await server.redisAll(Array(20).fill(['INCR', 'n']), { node: leader });
+  await page.locator('.chart', { hasText: 'Lag in log entries' })
+    .getByText(new RegExp(`^${follower.id} [1-9]`)).waitFor();
 
   follower.signal('SIGCONT');
   await missing.waitFor({ state: 'hidden' });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { assertAccessible, eventually, test } from '../harness/index.js';
+import { assertAccessible, eventually, startServer, test } from '../harness/index.js';
 
 const names = (page) => page.getByRole('table', { name: 'Space by prefix' }).getByRole('link');
 const lists = (page, expected) => eventually(async () => assert.deepEqual(await names(page).allInnerTexts(), expected));
@@ -59,16 +59,25 @@ test('Storage groups by colons, and offers the prefixes that the user may read',
   await lists(limited, ['1', '2']);
 });
 
-test('Storage shows overwritten values as dead bytes', async ({ server, open }) => {
+test('Storage tells the log that is kept on purpose from dead bytes', async ({ open, atEnd }) => {
+  const server = await startServer();
+  atEnd(() => server.stop());
   for (let i = 0; i < 4; i++) await server.put('counter', randomBytes(2041));
-  const page = await open('#/storage');
+  const page = await open('#/storage', { node: server.nodes[0] });
   const cells = page.getByRole('table', { name: 'Live and dead bytes' }).getByRole('cell');
-  await eventually(async () => {
+  const shows = (expected) => eventually(async () => {
     await page.getByRole('button', { name: 'Count again' }).click(); // The size of the files is a sample.
-    const [, live, dead] = await cells.allTextContents();
-    assert.match(live, /^2\.0\sKiB$/);
-    assert.match(dead, /^[\d.,]+\s[KM]iB$/);
+    assert.match((await cells.allTextContents()).slice(1, 4).join().replaceAll('\xa0', ' '), expected);
   });
+  await shows(/^2\.0 KiB,[\d.]+ KiB,0 B$/);
+
+  let sizes = { fileBytes: 102 * 1024, liveBytes: 72 * 1024, keptLogBytes: 60 * 1024 };
+  await page.route(/admin\/history/, (route) => route.fulfill({ json: { missing: [], nodes: [{
+    node: 'node1', times: [2 ** 32], series: Object.entries(sizes).map(([name, n]) => ({ name, values: [n] })),
+  }] } }));
+  await shows(/^2\.0 KiB,60\.0 KiB,40\.0 KiB$/);
+  sizes = { fileBytes: sizes.fileBytes, liveBytes: sizes.liveBytes }; // A node of 0.3.0.
+  await shows(/^2\.0 KiB,–,30\.0 KiB$/);
 });
 
 test.both('Storage starts a scrub', async ({ server, open }) => {
@@ -82,27 +91,4 @@ test.both('Storage starts a scrub', async ({ server, open }) => {
   await eventually(async () => await passes() > before);
   await page.getByText('Last scrub').waitFor();
   await page.getByText('No damage is known.').waitFor();
-});
-
-test.both('Storage shows what can be restored, and the command for a moment', async ({ server, open }) => {
-  const periods = [
-    { from: '2020-01-01T02:00:00Z', to: '2020-01-03T10:00:00.500Z' },
-    { from: '2020-01-05T02:00:00Z', to: '2020-01-06T02:00:00Z' },
-  ];
-  const backups = ['2020-01-01T02:00:00Z', '2020-01-04T02:00:00Z', '2020-01-05T02:00:00Z']
-    .map((time, n) => ({ name: `backup-${n}`, time, sizeBytes: 1000, spoiled: n === 1 }));
-  for (const node of server.nodes) await server.call('PUT', '/v1/backup/status', { node, body: { periods, backups } });
-  const page = await open('#/storage');
-  const restores = (time) => page.getByText(`varve restore REPOSITORY --data DIR --to ${time}`).waitFor();
-  await restores('2020-01-06T02:00:00');
-  assert.equal(await page.locator('.timeline div').count(), 2);
-  assert.equal(await page.locator('.timeline span').count(), 3);
-  assert.equal(await page.locator('.timeline .spoiled').count(), 1);
-
-  await page.getByLabel('Moment to restore').fill('2020-01-02T12:30:15');
-  await restores('2020-01-02T12:30:15');
-  await page.getByLabel('Moment to restore').fill('2020-01-04T00:00:01');
-  await page.getByText('This moment cannot be restored.').waitFor();
-  await restores('2020-01-03T10:00:00.500Z');
-  if (!server.secret) await assertAccessible(page);
 });

@@ -2,7 +2,7 @@
 import { base, events, secret, send, setSecret } from './lib/api.js';
 import { toBytes } from './lib/bytes.js';
 import { byId, h, render } from './lib/dom.js';
-import { dateTime } from './lib/format.js';
+import { dateTime, zone } from './lib/format.js';
 import { identify, logIn, loginForm, may, needs, user } from './lib/session.js';
 import { button, note } from './lib/ui.js';
 import { View, address, href } from './lib/view.js';
@@ -10,7 +10,8 @@ import { View, address, href } from './lib/view.js';
 /** @typedef {{show: (view: View) => unknown, right?: 'monitor' | 'admin'}} Page */
 
 // All pages load at once, so that navigation works while the server is down.
-const PAGES = ['Overview', 'Keys', 'Live', 'Load', 'Cluster', 'Storage', 'Users'].map((title) => {
+const TITLES = ['Overview', 'Keys', 'Live', 'Load', 'Events', 'Cluster', 'Storage', 'Backups', 'Users'];
+const PAGES = TITLES.map((title) => {
   const name = title.toLowerCase();
   /** @type {Promise<Page | null>} */
   const module = import(`./pages/${name}.js`).catch(() => null);
@@ -87,4 +88,5 @@ byId('nav').onclick = ({ target }) => {
   if (target instanceof HTMLAnchorElement && target.hash === location.hash) open();
 };
 byId('skip').onclick = () => document.querySelector('h1')?.focus();
+render(byId('zone'), h('small', null, `Times are in ${zone()}.`));
 open();

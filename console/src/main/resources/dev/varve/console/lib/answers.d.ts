@@ -129,10 +129,46 @@ export interface Damage {
   damages: { file: string; offset: number; reason: string }[];
 }
 
+export interface Repository {
+  name: string;
+  /** Null for the reports of commands of 0.3.0. */
+  repository: { location: string; host: string } | null;
+  backup: string | null;
+  archive: string | null;
+  verified: string | null;
+  reported: string | null;
+  intervalMillis: number | null;
+  damagedObjects: number | null;
+  periods: { from: string; to: string }[];
+  backups: { time: string; sizeBytes: number; spoiled: boolean }[];
+  failures: { task: string; time: string; message: string; ended: string | null }[];
+  drill: { time: string; durationMillis: number; moment: string | null; error: string | null } | null;
+}
+
 export interface Backups {
-  backup?: string;
-  archive?: string;
-  verified?: string;
-  periods?: { from: string; to: string }[];
-  backups?: { time: string; spoiled: boolean }[];
+  repositories: Repository[];
+}
+
+export interface KeyBound {
+  key?: string;
+  key64?: string;
+  cut?: boolean;
+  hidden?: boolean;
+}
+
+export interface ServerEvent {
+  time: string;
+  kind: string;
+  action: string;
+  node: string;
+  user: string | null;
+  range: { start: KeyBound | null; end: KeyBound | null } | null;
+  count: number;
+  warning: boolean;
+  message: string;
+}
+
+export interface EventList {
+  events: ServerEvent[];
+  more: boolean;
 }

@@ -29,6 +29,19 @@ export const percent = (share) => `${share > 0 && share < 0.005 ? '<1' : Math.ro
 /** Local date and time, such as 2026-12-23 10:00:00. @param {string | number} time */
 export const dateTime = (time) => new Date(time).toLocaleString('sv-SE');
 
+/** The browser's present offset, such as UTC+5:30. */
+export function zoneOffset() {
+  const minutes = -new Date().getTimezoneOffset();
+  const [hours, rest] = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
+  return minutes ? `UTC${minutes < 0 ? '−' : '+'}${hours}${rest ? `:${rest}` : ''}` : 'UTC';
+}
+
+/** The browser's zone, such as "Asia/Kolkata (UTC+5:30)". */
+export function zone() {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+  return timeZone === zoneOffset() ? timeZone : `${timeZone} (${zoneOffset()})`;
+}
+
 /** Such as "5 min ago" or "in 3 d". @param {string | number} time */
 export function relative(time) {
   const ms = Math.round((Date.now() - new Date(time).getTime()) / 1000) * 1000;

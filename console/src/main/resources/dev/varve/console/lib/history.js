@@ -31,6 +31,7 @@ export class History {
       for (const time of [...samples.keys()].sort((a, b) => b - a).slice(length + 30)) samples.delete(time);
       return samples.size ? Math.max(...samples.keys()) : [];
     });
+    for (const { node } of missing) this.nodes.set(node, this.nodes.get(node) ?? new Map());
     const answered = nodes.map((n) => n.node).sort().join();
     this.nodes = new Map([...this.nodes].filter(([name]) => [...nodes, ...missing].some((n) => n.node === name))
       .sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true })));
@@ -50,6 +51,15 @@ export class History {
   last(node) {
     const samples = this.missing.some((m) => m.node === node) ? undefined : this.nodes.get(node);
     return samples?.get(Math.max(...samples.keys())) ?? {};
+  }
+
+  /**
+   * The lag of a node. A node that does not answer has no figure, or one that is too low, so the leader's is used.
+   * @param {string} node
+   */
+  lag(node) {
+    const leaders = this.values([...this.nodes.keys()], `lag:${node}`, true);
+    return this.values([node], 'lag').map((own, i) => leaders[i] ?? own);
   }
 
   /** The sum or maximum of series over nodes. @param {string[]} nodes @param {string} names @param {boolean} [max] */

@@ -24,10 +24,14 @@ export function role(cluster, member) {
 }
 
 /**
- * A node's own figure, if it answers. Other nodes know only an earlier position, and overstate the lag under load.
+ * A node's own figure, if it answers: other nodes know only an earlier position, and overstate the lag under load.
+ * Otherwise the distance from its last known position.
  * @param {import('./history.js').History} history @param {Member} m
  */
-export const lag = (history, m) => (m.reachable && history.times[0] ? count(history.last(m.id).lag ?? m.lag) : '–');
+export function lag(history, m) {
+  if (!m.reachable) return m.role === 'unknown' ? '–' : count(m.lag);
+  return history.times[0] ? count(history.last(m.id).lag ?? m.lag) : '–';
+}
 
 /** @param {Reports<unknown>['missing']} missing */
 export const absent = (missing) => missing.length > 0 && note('warn', 'No data from ', missing.map(({ node, reason }) =>
@@ -35,6 +39,9 @@ export const absent = (missing) => missing.length > 0 && note('warn', 'No data f
 
 /** @param {Finding} finding */
 export const tone = ({ severity }) => (severity === 'error' ? 'bad' : severity === 'note' ? '' : 'warn');
+
+/** @param {Finding} finding */
+export const aboutBackups = ({ id }) => /backup|archive|drill/.test(id);
 
 /** @param {Finding[]} list */
 export const findings = (list) => list.map((f) => h('div', { class: 'finding', key: `${f.id} ${f.node}` },

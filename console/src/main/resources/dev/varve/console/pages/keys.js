@@ -3,7 +3,7 @@ import { deletePrefix } from './keys/delete.js';
 import { edit } from './keys/edit.js';
 import { button, h, href, link, may, needs, prefixes, region, render, some, toBytes } from './keys/frame.js';
 import { keyInput, typed, untyped } from './keys/notation.js';
-import { place } from './keys/place.js';
+import { databasePrefix, place } from './keys/place.js';
 import { STEP, tree } from './keys/tree.js';
 import { value } from './keys/value.js';
 
@@ -21,10 +21,15 @@ export function show(view) {
       }, 200);
     },
   });
+  const database = h('input', { type: 'number', class: 'database', min: 0, max: 99999, required: true, oninput() {
+    if (database.validity.valid) view.go({ ...STEP, prefix: databasePrefix(database.valueAsNumber) }, true);
+  } });
+  const finder = h('div', 'row finder', search, h('label', 'row', h('small', null, 'Redis database'), database));
+  const undo = h('div', { class: 'stack', role: 'status' });
   const hint = h('small', null, '\\xNN stands for one byte. To search for that text itself, type \\x5cxNN.');
   const list = h('div', 'stack');
   const pane = region('Chosen key', 'chosen');
-  view.root.append(h('div', 'split', region('Tree', 'tree', search, hint, list), pane));
+  view.root.append(undo, h('div', 'split', region('Tree', 'tree', finder, hint, list), pane));
 
   const showTree = tree(view, list);
   const showValue = value(view, pane, changed);
@@ -42,13 +47,16 @@ export function show(view) {
   }
 
   function controls() {
-    const { prefix, folders } = place(view);
+    const { prefix, folders, database: number } = place(view);
     async function remove() {
-      if (!await deletePrefix(prefix)) return;
+      const deleted = await deletePrefix(prefix);
+      if (!deleted) return;
+      render(undo, deleted.undo);
       view.go({ ...STEP, prefix: folders.findLast((path) => path.length < prefix.length) }, true);
       changed();
     }
     if (searched !== typed(prefix)) search.value = searched = typed(prefix);
+    if (database.valueAsNumber !== number) database.valueAsNumber = number;
     hint.hidden = !search.value.includes('\\x');
     render(view.tools, may('read', prefix) && link('Watch', href('live', { prefix: some(prefix) })),
       prefix.length > 0 && may('write', prefix) && h('span', null, button('Delete prefix', remove, 'danger')),

@@ -1,12 +1,12 @@
-// Overview: health, charts, nodes and findings.
+// Overview: health, charts, events, nodes and findings.
 import { chart } from '../lib/chart.js';
 import { History } from '../lib/history.js';
 import { absent, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
 import { rates } from '../lib/rates.js';
-import {
-  card, count, decimal, duration, empty, h, member, note, percent, plural, render, size, table,
-} from './keys/frame.js';
-/** @import { Cluster, Finding, Findings, Reports, Top } from '../lib/answers.js' */
+import { card, count, decimal, duration, empty, h, member, note, percent, render, size, table } from './keys/frame.js';
+import { health } from './overview/health.js';
+import { pastFailures, recentEvents, recentList } from './overview/recent.js';
+/** @import { Cluster, Findings, Reports, Top } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
@@ -27,20 +27,10 @@ const CHARTS = [
   ['Lag in log entries', count, 4, 'lag'],
   ['Connections', count, 4, 'connections'],
   ['Data on disk', size, 4096, 'fileBytes'],
+  ['Free disk', size, 4096, 'freeBytes'],
   ['Memory', size, 4096, 'residentBytes'],
   ['Processor', percent, 0.2, 'processor'],
 ];
-
-/** @param {Cluster} cluster @param {Finding[]} found @returns {[string, string, string?]} */
-function health({ cluster, leader, members }, found) {
-  const [first, ...more] = found.filter(tone);
-  const away = members.find((m) => !m.reachable);
-  if (cluster && !leader) return ['bad', 'The cluster has no leader, so it takes no writes.'];
-  if (first) return [tone(first), first.message, more.length ? `And ${plural(more.length, 'more problem')}.` : ''];
-  if (away) return ['warn', `${away.id} is not reachable.`];
-  return ['good', cluster ? `The cluster is healthy: ${plural(members.length, 'node')}, and ${leader} leads.`
-    : 'The server is healthy.'];
-}
 
 /** The rate of a flooded key, as in `varve top`. */
 const FLOOD = 100;
@@ -65,6 +55,7 @@ function flood({ nodes }) {
 /** @param {View} view */
 export function show(view) {
   const [top, flooded, bottom] = [h('div', 'stack'), h('div', 'stack'), h('div', 'stack')];
+  const [failures, recent] = [h('div', 'stack'), h('section', 'card recent')];
   const charts = CHARTS.map(([title, format, least]) => chart(title, format, view.signal, least));
   const histories = [new History(view), new History(view, true)];
   const history = () => histories[+(view.text('period') === '1d')];
@@ -73,17 +64,17 @@ export function show(view) {
   /** @type {Findings | undefined} */
   let found;
   let waited = true;
-  view.root.append(top, flooded, h('div', 'grid charts', charts.map((c) => c.element)), bottom);
+  view.root.append(top, flooded, failures, h('div', 'grid charts', charts.map((c) => c.element), recent), bottom);
 
   function describe() {
     const [c, f, past] = [cluster, found, history()];
     render(view.tools, past.nodes.size > 1 && view.tabs('node', [['', 'All nodes'], ...[...past.nodes.keys()]
       .map((name) => [name, name])]), view.tabs('period', [['10m', '10 minutes'], ['1d', '1 day']]));
     if (!c || !f) return;
-    const [style, sentence, more] = health(c, f.findings);
+    const [style, sentence] = health(c, f.findings);
     const measured = (/** @type {string} */ id) => f.nodes.find((n) => n.node === id);
     const onclick = () => /** @type {HTMLElement} */ (bottom.lastChild).scrollIntoView();
-    render(top, h('div', `note head health ${style}`, h('p', { role: 'status' }, sentence, ' ', more),
+    render(top, h('div', `note head health ${style}`, h('p', { role: 'status' }, sentence),
       f.findings.some(tone) && h('button', { class: 'small', onclick }, 'Show the remedy')), absent(past.missing));
     render(bottom, card('Nodes', null, table('Nodes', [
       ['Node', (m) => [h('b', null, m.id), m.trouble && h('p', 'muted', m.trouble)]],
@@ -102,7 +93,9 @@ export function show(view) {
     const all = [...past.nodes.keys()];
     const nodes = all.includes(view.text('node')) ? [view.text('node')] : all;
     CHARTS.forEach(([, format, , series], i) => charts[i].draw(past.times, typeof series === 'string'
-      ? nodes.map((node) => ({ label: node, color: all.indexOf(node), values: past.values([node], series) }))
+      ? nodes.map((node) => ({
+        label: node, color: all.indexOf(node), values: series === 'lag' ? past.lag(node) : past.values([node], series),
+      }))
       : Object.entries(series).map(([label, names], n) => ({
         label, color: format === time ? n % 2 : n, dashed: names.endsWith('P50'),
         values: past.values(nodes, names, format !== decimal),
@@ -124,4 +117,10 @@ export function show(view) {
     [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);
     describe();
   }, 10000);
+  view.poll(async () => {
+    const events = await recentEvents(view);
+    render(failures, pastFailures(events));
+    render(recent, recentList(events));
+    for (const each of charts) each.mark(events);
+  }, 15000);
 }

@@ -1,52 +1,25 @@
-// Storage: space by prefix and by node, damage, and backups.
-import { dot } from '../lib/chart.js';
+// Storage: space by prefix and by node, and damage.
 import { History } from '../lib/history.js';
-import { absent, bar, findings, known, tone } from '../lib/nodes.js';
+import { aboutBackups, findings, tone } from '../lib/nodes.js';
 import {
   button, card, count, dateTime, dialog, facts, h, json, may, needs, note, plural, render, size, table,
 } from './keys/frame.js';
-import { backups } from './storage/backups.js';
+import { disks } from './storage/disks.js';
 import { space } from './storage/space.js';
 /** @import { Damage, Findings } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
-/** @typedef {{bytes: number, time: string, files: Record<string, number | null>}} Count */
-
-/** `liveBytes` includes old values, so a count is better. @param {History} history @param {Count} [all] */
-function disks(history, all) {
-  const rows = [...history.nodes.keys()].map((node) => {
-    const { liveBytes, fileBytes, freeBytes: free } = history.last(node);
-    const [live, files] = all ? [all.bytes, all.files[node] ??= fileBytes] : [liveBytes, fileBytes];
-    return { node, live, free, dead: files ? Math.max(0, files - Number(live)) : files };
-  });
-  const bound = (/** @type {string} */ sign) => (/** @type {number} */ n) => (all ? '' : sign) + size(n);
-  const most = Math.max(1, ...rows.map((r) => (r.live ?? 0) + (r.dead ?? 0)));
-  return card('Live and dead bytes',
-    h('div', 'legend', h('span', null, dot(0), 'Live'), h('span', null, dot(4), 'Dead')),
-    absent(history.missing), table('Live and dead bytes', [
-      ['Node', (r) => [r.node, bar([Number(r.live) / most, 0], [Number(r.dead) / most, 4])], 'name'],
-      ['Live', (r) => known(r.live, bound('≤ ')), 'num'],
-      ['Dead', (r) => known(r.dead, bound('≥ ')), 'num'],
-      ['Free disk', (r) => known(r.free, size), 'num']], rows, (r) => r.node),
-    h('small', null, all ? `As counted at ${all.time}.` : 'Without a count of all keys, Live includes old values.',
-      ' Dead bytes are the rest of the files: old values and log. The server reclaims them by itself.'));
-}
-
 /** @param {View} view */
 export function show(view) {
   const [warnings, files, damage] = [h('div', 'stack'), h('div', 'grid'), h('div', 'grid')];
   const history = new History(view);
-  /** @type {Count | undefined} */
+  /** @type {import('./storage/disks.js').Count | undefined} */
   let all;
   const prefixes = space(view, ({ bytes }) => history.refresh().then(() =>
-    render(files, disks(history, all = { bytes, time: dateTime(Date.now()).slice(11), files: {} })), () => {}));
-  const restorable = backups(view);
-  view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage), restorable.element);
-  view.onchange = () => {
-    prefixes.update();
-    restorable.update();
-  };
+    render(files, disks(history, all = { bytes, time: dateTime(Date.now()).slice(11), samples: {} })), () => {}));
+  view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage));
+  view.onchange = prefixes.update;
   let running = false;
 
   const scrub = () => dialog({
@@ -72,7 +45,7 @@ export function show(view) {
     render(files, disks(history, all));
     /** @type {Findings} */
     const found = await view.get('v1/admin/findings', { nodes: 'all' });
-    const list = found.findings.filter((f) => tone(f) && /^disk|damage|backup|archive/.test(f.id));
+    const list = found.findings.filter((f) => tone(f) && /^disk|damage/.test(f.id) && !aboutBackups(f));
     render(warnings, list.length > 0 && h('div', 'card', findings(list)));
   }, () => ([...history.nodes.values()].some((samples) => samples.size) ? 10000 : 2000));
 }

@@ -69,7 +69,18 @@ interface Content {
   id: string;
   start?: Bytes | null;
   image?: string | false | null;
-  page?: any;
+  page?: ItemPage;
+  /** The consumer groups of a stream. */
+  groups?: ItemPage;
+}
+
+type ItemString = string | { base64: string };
+
+/** An answer of `/v1/items`. */
+interface ItemPage {
+  type: string;
+  items: any[];
+  next: string | null;
 }
 
 /** An empty `id` hides the region. `closed` is the address without the choice. */
@@ -83,10 +94,10 @@ interface Place {
   folders: Bytes[];
   /** The last of `folders`. */
   folder: Bytes;
-  /** Undefined if it has to be guessed. */
-  separator?: string;
-  /** The prefix of the Redis database, or ''. */
-  database: string;
+  /** Null if both `/` and `:` separate. */
+  separator: string | null;
+  /** The number of the Redis database. */
+  database: number;
 }
 
 /** The sizes of one level of the tree, once they are known. */

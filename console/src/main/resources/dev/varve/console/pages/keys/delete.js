@@ -1,5 +1,6 @@
 // The dialogs that delete a key, or all keys with a prefix.
-import { dialog, h, json, keyWords, note, plural, prefixWords, problem, render } from './frame.js';
+import { dialog, h, json, keyWords, note, plural, prefixWords, problem, render, send } from './frame.js';
+import { bestRepository, undoAfter, undoBefore } from './undo.js';
 
 /** @param {Bytes} key */
 export const deleteKey = (key) => dialog({
@@ -11,16 +12,20 @@ export const deleteKey = (key) => dialog({
   run: ({ call }) => json(call),
 });
 
-/** @param {Bytes} prefix */
+/** Returns null if nothing was deleted, and otherwise how to undo it. @param {Bytes} prefix */
 export async function deletePrefix(prefix) {
   const status = h('div', { class: 'stack', role: 'status' }, note('', 'Counting the keys…'));
   const closed = new AbortController();
   let counted = false;
-  json({ path: 'v1/keys', query: { prefix, count_only: true, types: true, timeout: '10m' }, signal: closed.signal })
-    .then(({ count }) => {
-      counted = true;
-      render(status, note('warn', h('strong', null, plural(count, 'key')), ' will be deleted. You cannot undo this.'));
-    }, (error) => render(status, problem(error)));
+  /** @type {string | null} */
+  let revision = null;
+  const repository = bestRepository(closed.signal);
+  const query = { prefix, count_only: true, types: true, timeout: '10m' };
+  Promise.all([json({ path: 'v1/keys', query, signal: closed.signal }), repository]).then(([{ count }, best]) => {
+    counted = true;
+    render(status, note('warn', h('strong', null, plural(count, 'key')), ' will be deleted.'),
+      undoBefore(best, prefix));
+  }, (error) => render(status, problem(error)));
   const done = await dialog({
     title: 'Delete prefix',
     submit: 'Delete',
@@ -28,8 +33,11 @@ export async function deletePrefix(prefix) {
     body: [h('p', null, 'All keys that begin with ', h('strong', 'mono', prefix)), status],
     action: () =>
       ({ call: { method: 'DELETE', path: 'v1/keys', query: { prefix } }, varve: ['del', ...prefixWords(prefix)] }),
-    run: ({ call }) => counted && json(call),
+    async run({ call }) {
+      if (counted) revision = (await send(call)).headers.get('Varve-Revision');
+      return counted;
+    },
   });
   closed.abort();
-  return done;
+  return done ? { undo: undoAfter(await repository, prefix, revision) } : null;
 }

@@ -7,26 +7,26 @@ export const DATABASE = /^@redis-db\/(\d+)\//;
 /** @param {any} entry */
 export const nameOf = (entry) => member(entry, 'key') ?? member(entry, 'prefix') ?? NONE;
 
-/** Guesses from a page that was listed with `/`. @param {{entries: any[]}} page */
-export function guess(page) {
-  const found = page.entries.map((entry) => raw(nameOf(entry)))
-    .filter((name) => name !== '@redis-db/').map((name) => /[/:]/.exec(name.replace(DATABASE, ''))?.[0]);
-  const colons = found.filter((separator) => separator === ':').length;
-  return colons && (!found.includes('/') || (member(page, 'next') && colons > found.length / 2)) ? ':' : '/';
+/** The prefix of the keys of a Redis database; null for database 0, which has none. @param {number} database */
+export const databasePrefix = (database) => (database > 0 ? `@redis-db/${database}/` : null);
+
+/** Returns where the folders of a key end. @param {string} name @param {string | null} separator */
+function folderEnds(name, separator) {
+  if (!separator) return [...name.matchAll(/[/:]/g)].map((match) => match.index + 1);
+  const ends = [];
+  for (let at = 0; (at = name.indexOf(separator, at)) >= 0;) ends.push(at += separator.length);
+  return ends;
 }
 
-/** Takes the chosen separator, or one in the prefix. @param {View} view @returns {Place} */
+/** @param {View} view @returns {Place} */
 export function place(view) {
   const given = view.bytes('prefix');
   const bytes = given ?? view.bytes('key') ?? NONE;
   const name = raw(bytes);
-  const database = DATABASE.exec(name)?.[0] ?? '';
-  const rest = name.slice(database.length);
-  const separator = (/^[ -~]+$/.exec(view.text('separator')) ?? /[/:]$/.exec(rest) ?? /[/:]/.exec(rest))?.[0];
-  const ends = [0];
-  for (let at = 0; separator && (at = name.indexOf(separator, at)) >= 0;) ends.push(at += separator.length);
-  if (database && !ends.includes(database.length)) ends.push(database.length);
-  const folders = ends.sort((a, b) => a - b).map((end) => bytes.subarray(0, end));
+  const [databaseFolder, database] = DATABASE.exec(name) ?? ['', 0];
+  const separator = /^[ -~]+$/.exec(view.text('separator'))?.[0] ?? null;
+  const ends = new Set([0, databaseFolder.length, ...folderEnds(name, separator)]);
+  const folders = [...ends].sort((a, b) => a - b).map((end) => bytes.subarray(0, end));
   const folder = folders[folders.length - 1];
-  return { prefix: given ?? folder, folder, folders, separator, database };
+  return { prefix: given ?? folder, folder, folders, separator, database: Number(database) };
 }

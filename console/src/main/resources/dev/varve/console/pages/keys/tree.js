@@ -6,7 +6,7 @@ import {
   prefixes, raw, render, size, some, table, toBytes,
 } from './frame.js';
 import { same } from './notation.js';
-import { DATABASE, guess, nameOf, place } from './place.js';
+import { DATABASE, nameOf, place } from './place.js';
 
 /** The parameters that a step to another folder removes. */
 export const STEP = { after: null, key: null, items: null, as: null };
@@ -24,10 +24,18 @@ function nothing(prefix) {
       commands(put(toBytes(`${own}hello`), toBytes('world'), ''))]);
 }
 
+/**
+ * The `varve` command of a listing. It takes one separator, so there is none for folders of both kinds.
+ * @param {Place} place @param {any[]} entries
+ */
+function listCommand({ prefix, separator }, entries) {
+  const ends = new Set(entries.filter((entry) => !('bytes' in entry)).map((entry) => raw(nameOf(entry)).slice(-1)));
+  const only = separator ?? (ends.size > 1 ? null : [...ends][0] ?? '/');
+  return only ? ['ls', ...prefixWords(prefix), '--folders', `--separator=${only}`] : undefined;
+}
+
 /** Returns a function that shows the present address. @param {View} view @param {HTMLElement} root */
 export function tree(view, root) {
-  /** The guessed separator of each Redis database. */
-  const guesses = new Map();
   /** @type {Usage} */
   let usage = { id: '' };
   /** Running and recent counts. */
@@ -36,7 +44,7 @@ export function tree(view, root) {
   let listed = '';
   const position = () => view.href({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
 
-  /** @param {string} id @param {Bytes} prefix @param {string} separator */
+  /** @param {string} id @param {Bytes} prefix @param {string | null} separator */
   function measure(id, prefix, separator) {
     /** @type {Usage} */
     const own = { id };
@@ -78,18 +86,14 @@ export function tree(view, root) {
 
   const again = view.poll(async () => {
     const [at, here, after] = [position(), place(view), view.bytes('after')];
-    const { prefix, folders, database } = here;
-    const known = here.separator ?? guesses.get(database);
+    const { prefix, folders, separator } = here;
     const query = {
-      prefix: some(prefix), delimiter: known ?? '/', sizes: true, readable_only: true, limit: 100, after,
+      prefix: some(prefix), folders: !separator, delimiter: separator, sizes: true, readable_only: true, limit: 100,
+      after,
     };
-    let page = await view.get('v1/keys', query);
-    if (!known && page.entries.length && same(prefix, here.folder)) {
-      guesses.set(database, query.delimiter = guess(page));
-      if (query.delimiter !== '/') page = await view.get('v1/keys', query);
-    }
+    const page = await view.get('v1/keys', query);
     if (at !== position()) return;
-    const [{ entries }, next, separator] = [page, member(page, 'next'), query.delimiter];
+    const [{ entries }, next] = [page, member(page, 'next')];
     const id = [raw(prefix), separator, !entries.length].join();
     if (usage.id !== id) usage = counts.get(id) ?? measure(id, prefix, separator);
     draw = () => render(root,
@@ -97,18 +101,16 @@ export function tree(view, root) {
         h('nav', { class: 'crumbs', 'aria-label': 'Folders', tabindex: -1 }, folders.map((path, i) => h('a', {
           href: view.href({ ...STEP, prefix: some(path) }), class: i > 0 && 'mono',
         }, i ? path.subarray(folders[i - 1].length) : 'All keys'))),
-        h('div', 'row', h('small', null, 'Separator'), h('div', 'tabs mono', ['/', ':'].map((each) =>
-          h('a', { href: view.href({ separator: each, after: null }), 'aria-current': each === separator }, each))))),
+        h('div', 'row', h('small', null, 'Separator'), h('div', 'tabs', [null, '/', ':'].map((each) => h('a', {
+          href: view.href({ separator: each, after: null }), 'aria-current': each === separator,
+        }, each ?? 'Both'))))),
       entries.length ? h('div', { key: at }, table('Keys', [
         ['Name', (r) => r[1], 'name'], ['Keys', (r) => r[2], 'num'], ['Size', (r) => r[3], 'num'],
       ], entries.map((/** @type {any} */ entry) => row(entry, here)), (r) => r[0]))
         : after ? empty('No further keys.') : nothing(prefix),
       h('div', 'head', h('small', 'total', usage.total), h('div', 'row',
         after && link('First', view.href({ after: null })), next && link('Next', view.href({ prefix, after: next })))),
-      entries.length > 0 && foldedCommands({
-        call: { path: 'v1/keys', query },
-        varve: ['ls', ...prefixWords(prefix), '--folders', `--separator=${separator}`],
-      }));
+      entries.length > 0 && foldedCommands({ call: { path: 'v1/keys', query }, varve: listCommand(here, entries) }));
     draw();
     // The link that had the focus is gone.
     if (listed && listed !== at && document.activeElement === document.body) root.querySelector('nav')?.focus();

@@ -1,5 +1,5 @@
 // The chosen key: its facts, its value, and what can be done with it.
-import { TYPES, members } from './collection.js';
+import { TYPES, members, readCollection } from './collection.js';
 import { deleteKey } from './delete.js';
 import { edit } from './edit.js';
 import { setExpiry } from './expiry.js';
@@ -34,15 +34,15 @@ export function value(view, root, changed) {
 
   /** @param {Entry} entry */
   async function load({ key, type, revision, bytes }) {
-    const id = [raw(key), revision, view.text('items')].join(' ');
+    const id = [raw(key), revision, view.text('items'), view.text('order')].join(' ');
     if (id === content.id) return true;
-    const page = type && await view.get('v1/items', { key, limit: 50, after: view.text('items') || null });
+    const collection = type ? await readCollection(view, key, type) : null;
     const start = type ? null : (await read(key, SHOWN_BYTES))?.value;
     const kind = start && bytes <= IMAGE_BYTES && imageType(start);
     const whole = kind && (await read(key, IMAGE_BYTES))?.value;
     release();
-    content = { id, page, start, image: whole && URL.createObjectURL(fileOf(whole, '', kind)) };
-    return page || start;
+    content = { id, ...collection, start, image: whole && URL.createObjectURL(fileOf(whole, '', kind)) };
+    return collection || start;
   }
 
   /** @param {Entry} entry */
@@ -71,7 +71,7 @@ export function value(view, root, changed) {
     may('write', key) ? h('div', 'row', !type && action('Edit', () => edit(key, false)),
       action('Set expiry', () => setExpiry(entry)), action('Delete', remove, 'danger'))
       : h('small', null, 'Changing this key needs the right ', h('code', null, 'write'), '.'),
-    type ? members(view, content.page) : string(entry),
+    content.page ? members(view, content.page, content.groups) : string(entry),
     foldedCommands({ call: { path: type ? 'v1/items' : 'v1/key', query: { key } }, varve: ['get', ...keyWords(key)] })];
   }
 

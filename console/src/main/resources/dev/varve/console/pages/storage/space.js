@@ -31,7 +31,7 @@ const about = (s, text) => (s.estimated ? `≈ ${text}` : text);
 /** @param {View} view @param {(all: Usage) => void} total gets each count of all keys */
 export function space(view, total) {
   const element = h('div', 'stack');
-  const wanted = () => view.href({ at: null });
+  const wanted = () => view.href({});
   let counted = '';
 
   /** @param {Uint8Array} prefix @param {string | null} separator @param {Usage} usage */
