@@ -12,6 +12,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -52,14 +53,21 @@ final class PeriodSearch {
 
     /** Returns the periods, in any order. Called once. */
     List<Period> find(List<Backup> backups) throws IOException {
-        // After a server was reset to an old copy, a backup can lie on two timelines. It belongs to the newest one that
-        // had begun when it was made. Only if there is none does it join a later one.
+        // After a reset to an old copy, or with two archivers, a backup can lie on two timelines. It belongs to the
+        // newest one that had begun when it was made. Only if there is none does it join a later one.
         Set<Backup> free = new LinkedHashSet<>(backups);
+        Map<Period, List<Backup>> owned = new HashMap<>();
         for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            scan(timeline, free);
-            periods.forEach(period -> own(period).forEach(free::remove));
+            int known = periods.size();
+            scan(timeline, backups);
+            for (Period period : periods.subList(known, periods.size())) {
+                List<Backup> own =
+                        madeSinceStart(period).stream().filter(free::contains).toList();
+                own.forEach(free::remove);
+                owned.put(period, own);
+            }
         }
-        periods.replaceAll(period -> withoutOthers(period, free));
+        periods.replaceAll(period -> withoutOthers(period, Set.copyOf(owned.getOrDefault(period, List.of())), free));
         periods.forEach(period -> period.backups().forEach(free::remove));
         Map<List<Object>, List<Backup>> sameState = free.stream()
                 .collect(Collectors.groupingBy(
@@ -76,23 +84,22 @@ final class PeriodSearch {
     }
 
     /** Returns the backups of a period that were made since its timeline began. */
-    private static List<Backup> own(Period period) {
+    private static List<Backup> madeSinceStart(Period period) {
         BackupName timeline = Objects.requireNonNull(period.timeline());
         return period.backups().stream()
                 .filter(backup -> backup.name().compareTo(timeline) >= 0)
                 .toList();
     }
 
-    /** Leaves out the backups that belong to an older timeline, unless the period has no others. */
-    private static Period withoutOthers(Period period, Set<Backup> free) {
-        Set<Backup> own = Set.copyOf(own(period));
+    /** Leaves out the backups that belong to another timeline, unless the period has no others. */
+    private static Period withoutOthers(Period period, Set<Backup> own, Set<Backup> free) {
         List<Backup> kept = period.backups().stream()
                 .filter(backup -> own.contains(backup) || free.contains(backup))
                 .toList();
         return kept.isEmpty() ? period : new Period(kept, period.groups());
     }
 
-    private void scan(Timeline timeline, Set<Backup> backups) throws IOException {
+    private void scan(Timeline timeline, List<Backup> backups) throws IOException {
         Deque<Backup> ahead = backups.stream()
                 .filter(backup -> backup.incarnation() == timeline.name().incarnation())
                 .sorted(BY_INDEX)

@@ -67,11 +67,14 @@ public final class OpenRepository {
             throws IOException {
         Marker marker = marker(repository);
         if (marker == null) {
-            if (repository.list(BackupName.FOLDER).stream().anyMatch(o -> BackupName.parse(o.simpleName()) != null)) {
-                throw new BackupException(repository.location() + " has backups, but the object " + Marker.OBJECT
-                        + " is missing. Copy it back from another copy of this repository.");
+            if (repository.list(BackupName.FOLDER).stream().allMatch(o -> BackupName.parse(o.simpleName()) == null)) {
+                return null;
             }
-            return null;
+            marker = marker(repository); // Another command may have made the first backup meanwhile.
+        }
+        if (marker == null) {
+            throw new BackupException(repository.location() + " has backups, but the object " + Marker.OBJECT
+                    + " is missing. Copy it back from another copy of this repository.");
         }
         OpenRepository open = new OpenRepository(repository, marker.id(), cipher);
         open.checkKey(marker);

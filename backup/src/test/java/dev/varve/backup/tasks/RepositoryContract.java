@@ -454,7 +454,10 @@ public abstract class RepositoryContract {
         TaskContext context = scene.context(duration -> {
             scene.clock.advance(duration);
             try {
-                watcher.before("pause");
+                // Random pauses take different numbers of steps. Otherwise commands would stay in lockstep.
+                for (int step = 0; step <= duration.toMillisPart() / 20; step++) {
+                    watcher.before("pause");
+                }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

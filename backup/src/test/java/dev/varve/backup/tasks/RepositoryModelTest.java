@@ -16,6 +16,12 @@ class RepositoryModelTest {
         Seeds.forEach(getClass(), "reportedMomentsRestoreAndTheStatusClaimsNoMore", 2, RepositoryModelTest::run);
     }
 
+    /** With this seed, a second archiver continues a backup on a timeline whose own backup was pruned. */
+    @Test
+    void aTimelineWithoutItsOwnBackupRestores() throws IOException {
+        assertThat(run(76_218_151)).isNotEmpty();
+    }
+
     @Test
     @Tag("proof")
     void theRulesHoldForMoreSeeds() {

@@ -276,6 +276,7 @@ public final class Repositories implements Part {
     }
 
     @Override
+    @SuppressWarnings("exports") // Only the journal calls it.
     public synchronized Encoded encoded() {
         if (encoded == null) {
             StringBuilder text = new StringBuilder();
