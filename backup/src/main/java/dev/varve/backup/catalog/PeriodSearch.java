@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Joins backups and pieces to periods, in one pass over the names of each timeline. */
@@ -91,12 +92,19 @@ final class PeriodSearch {
                 .toList();
     }
 
-    /** Leaves out the backups that belong to another timeline, unless the period has no others. */
+    /** Leaves out the backups that belong to another timeline, unless the period would begin later without them. */
     private static Period withoutOthers(Period period, Set<Backup> own, Set<Backup> free) {
-        List<Backup> kept = period.backups().stream()
-                .filter(backup -> own.contains(backup) || free.contains(backup))
-                .toList();
-        return kept.isEmpty() ? period : new Period(kept, period.groups());
+        Predicate<Backup> belongs = backup -> own.contains(backup) || free.contains(backup);
+        long start = period.backups().stream()
+                .filter(belongs)
+                .mapToLong(backup -> backup.checkpoint().index())
+                .min()
+                .orElse(Long.MAX_VALUE);
+        return new Period(
+                period.backups().stream()
+                        .filter(belongs.or(backup -> backup.checkpoint().index() < start))
+                        .toList(),
+                period.groups());
     }
 
     private void scan(Timeline timeline, List<Backup> backups) throws IOException {

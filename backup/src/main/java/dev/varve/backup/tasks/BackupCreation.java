@@ -182,7 +182,10 @@ public final class BackupCreation {
             repository.objects().sync(BackupFile.FOLDER);
             accept(repository, backup);
             lock.keep();
-            repository.write(backup.name().object(), description::writeTo);
+            repository.write(backup.name().object(), out -> {
+                lock.keep(); // Again, because the write has first read the marker, which may have taken long.
+                description.writeTo(out);
+            });
             repository.requireExists();
         }
         return new Result(repository, backup, copiedFiles, copiedBytes);

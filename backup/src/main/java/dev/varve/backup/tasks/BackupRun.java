@@ -455,6 +455,8 @@ public final class BackupRun {
 
     private static boolean reaches(Period period, LogArchiver.Position position) {
         return (position.timeline().equals(period.timeline())
+                        && period.backups().getFirst().checkpoint().index()
+                                <= position.last().index()
                         && period.lastIndex() >= position.last().index())
                 || period.backups().stream()
                         .anyMatch(backup ->

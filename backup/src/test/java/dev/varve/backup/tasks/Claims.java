@@ -100,11 +100,11 @@ final class Claims {
         List<Claim> claims = new ArrayList<>();
         Instant archive = status.archive();
         if (archive != null) {
-            claims.add(at(archive));
+            claims.add(at(status, archive));
         }
         for (BackupStatus.Span span : status.periods()) {
-            Claim from = at(span.from());
-            Claim to = at(span.to());
+            Claim from = at(status, span.from(), span.to());
+            Claim to = at(status, span.to(), span.from());
             assertThat(to.site()).as("the store at the end of a period").isSameAs(from.site());
             claims.addAll(between(from.site(), from.revision(), to.revision()));
         }
@@ -118,10 +118,15 @@ final class Claims {
                 .toList();
     }
 
-    private Claim at(Instant time) {
+    /** Two stores may have told the same microsecond. The other times and the backups of the status then decide. */
+    private Claim at(BackupStatus status, Instant time, Instant... others) {
+        List<Long> backedUp = status.backups().stream()
+                .map(backup -> backup.name().incarnation())
+                .toList();
         Site site = sites.stream()
                 .filter(each -> each.told.containsKey(time))
-                .findAny()
+                .max(Comparator.comparing((Site each) -> each.told.keySet().containsAll(List.of(others)))
+                        .thenComparingInt(each -> backedUp.lastIndexOf(each.incarnation)))
                 .orElseThrow(() -> new AssertionError("The status has a time that no store has told: " + time));
         return new Claim(site, Objects.requireNonNull(site.told.get(time)));
     }

@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Lets seeds choose what happens to a repository: see {@link RepositorySimulation}. */
 class RepositoryModelTest {
@@ -16,10 +18,16 @@ class RepositoryModelTest {
         Seeds.forEach(getClass(), "reportedMomentsRestoreAndTheStatusClaimsNoMore", 2, RepositoryModelTest::run);
     }
 
-    /** With this seed, a second archiver continues a backup on a timeline whose own backup was pruned. */
-    @Test
-    void aTimelineWithoutItsOwnBackupRestores() throws IOException {
-        assertThat(run(76_218_151)).isNotEmpty();
+    @ParameterizedTest
+    @ValueSource(
+            longs = {
+                1_146, // A second archiver makes a backup, and its timeline must not begin later for that.
+                1_180, // An archiver lags behind the first backup of a timeline that another one has continued.
+                76_218_151, // A second archiver continues a backup on a timeline whose own backup was pruned.
+                9_014_344_651_578_556_820L // A backup stalls before it writes its description, until its lock is void.
+            })
+    void theRulesHoldInRareCases(long seed) throws IOException {
+        assertThat(run(seed)).isNotEmpty();
     }
 
     @Test
