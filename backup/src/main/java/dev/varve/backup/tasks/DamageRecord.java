@@ -2,6 +2,7 @@ package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import java.io.IOException;
@@ -10,12 +11,19 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * The objects that a verification has found damaged or missing. Each has a mark: an empty object whose name says which
  * one it is. So commands that run at the same time cannot overwrite each other's changes of other marks.
  */
 public final class DamageRecord {
+
+    /** Stands for the unknown parts in the name of a gap, {@code log/TIMELINE/any/FIRST-LAST-any}. */
+    static final String ANY = "any";
+
+    private static final Pattern GAP = Pattern.compile("(.+)/" + ANY + "/\\d+-(\\d{1,18})-" + ANY);
 
     private DamageRecord() {}
 
@@ -47,6 +55,17 @@ public final class DamageRecord {
             }
         }
         return spoiled;
+    }
+
+    /** Returns those of these objects that are gaps of a timeline, and end at or before an index. */
+    static List<String> gaps(Set<String> objects, BackupName timeline, long lastIndex) {
+        return objects.stream()
+                .map(GAP::matcher)
+                .filter(gap -> gap.matches()
+                        && gap.group(1).equals(PieceName.folder(timeline))
+                        && Long.parseLong(gap.group(2)) <= lastIndex)
+                .map(Matcher::group)
+                .toList();
     }
 
     /** Marks exactly these objects. */

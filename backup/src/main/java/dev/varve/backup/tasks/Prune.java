@@ -180,6 +180,11 @@ public final class Prune {
             DamageRecord.remove(
                     repository.objects(),
                     marked.stream().map(BackupFile::object).toList());
+            for (OldPieces old : timelines) { // The same holds for a gap before the oldest backup of its timeline.
+                DamageRecord.remove(
+                        repository.objects(),
+                        DamageRecord.gaps(damaged, old.timeline().name(), old.lastIndex()));
+            }
         }
         return new Result(backups, files.size(), pieces, sizeBytes, kept);
     }

@@ -86,10 +86,9 @@ public final class Verification {
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
         Result result = new Verification(repository, progress).verify();
         repository.requireExists(); // In an emptied place, every object looks as if it had been pruned.
-        // A gap in the log has a pattern for a name. It needs no mark, since every command sees it in a listing.
+        // A gap in the log has a pattern for a name, and not every repository allows a '*' in the name of a mark.
         Set<String> damaged = result.damage().stream()
-                .map(DamagedObjectException::object)
-                .filter(object -> !object.contains("*"))
+                .map(damage -> damage.object().replace("*", DamageRecord.ANY))
                 .collect(Collectors.toSet());
         try {
             DamageRecord.replace(repository.objects(), damaged);

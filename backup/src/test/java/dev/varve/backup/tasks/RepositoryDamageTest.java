@@ -88,6 +88,29 @@ class RepositoryDamageTest {
     }
 
     @Test
+    void aGapIsReportedAsDamageUntilAPruneHasPassedIt() throws IOException {
+        scene.repository.delete(pieces.get(1).object());
+        assertThat(scene.verify().passed()).isFalse();
+        assertThat(statusLater().damagedObjects()).isOne();
+        assertThat(prune().kept()).isEqualTo(backups);
+        assertThat(StatusReport.of(scene.catalog()).damagedObjects()).isOne();
+
+        scene.clock.advance(Duration.ofHours(2));
+        assertThat(prune().kept()).containsExactly(backups.getLast());
+        assertThat(StatusReport.of(scene.catalog()).damagedObjects()).isZero();
+        assertThat(scene.verify().passed()).isTrue();
+    }
+
+    @Test
+    void aRunClosesAGapAfterTheLastBackupWithANewOne() throws IOException {
+        scene.repository.delete(pieces.get(3).object());
+        assertThat(scene.verify().passed()).isFalse();
+        var _ = statusLater();
+        scene.archive(run, 2, 1);
+        scene.assertRestoresLatest();
+    }
+
+    @Test
     void aRunReportsWhatAVerificationHasFound() throws IOException {
         assertThat(scene.verify().passed()).isTrue();
         assertThat(statusLater().verified())

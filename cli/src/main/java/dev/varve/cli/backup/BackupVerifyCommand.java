@@ -3,6 +3,7 @@ package dev.varve.cli.backup;
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
@@ -233,5 +234,8 @@ final class BackupVerifyCommand implements Callable<Integer> {
         console.println(read + " " + Reports.count(result.damage().size(), "object") + " cannot be used.");
         console.println(
                 "Run 'varve backup create'. It copies these files again if the store still has them. Then verify again.");
+        if (result.damage().stream().anyMatch(damage -> damage.object().startsWith(PieceName.FOLDER + "/"))) {
+            console.println("The log archive is not copied again. Its damage stays until a prune deletes that period.");
+        }
     }
 }

@@ -131,7 +131,8 @@ public final class BackupChecks {
                     ERROR,
                     "The last verification of the backups" + where + " found " + Words.count(damaged, "object")
                             + " damaged or missing.",
-                    "Run " + command("create") + ", which copies them again. After that, run " + verify + ".");
+                    "Run " + command("create") + ", which copies the files that the store still has. After that, run "
+                            + verify + ". Other damage stays until a prune deletes it by its age.");
             return;
         }
         Instant verified = progress.verified();
