@@ -12,6 +12,7 @@ import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,7 +29,9 @@ final class BackupDropCommand implements Callable<Integer> {
 
     private final Console console;
 
-    @Parameters(paramLabel = "NAME", description = "The name that 'varve backup status' shows.")
+    @Parameters(
+            paramLabel = "NAME",
+            description = "The name that 'varve backup status' shows, or a path to the directory.")
     private String name = "";
 
     @Mixin
@@ -40,16 +43,34 @@ final class BackupDropCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        RequestTarget target = new RequestTarget(Routes.BACKUP_STATUS).with(QueryParameters.REPOSITORY, name);
+        String dropped;
         try (VarveClient client = connection.connect()) {
-            var _ = client.document("DELETE", target.text(), null, null);
+            dropped = dropByNameOrPath(client);
         } catch (RefusedException e) {
             if (e.code().equals(ErrorCode.METHOD_NOT_ALLOWED.code())) {
                 throw new Failure("The server is too old for this command. It forgets its status when it restarts.");
             }
             throw e;
         }
-        console.println("Dropped " + Printable.of(name) + " from the status. Its backups were not touched.");
+        console.println("Dropped " + Printable.of(dropped) + " from the status. Its backups were not touched.");
         return ExitCode.OK;
+    }
+
+    /** The status names a directory by its real path, while the other commands take any path to it. */
+    private String dropByNameOrPath(VarveClient client) {
+        try {
+            return drop(client, name);
+        } catch (RefusedException e) {
+            if (name.isEmpty() || !e.code().equals(ErrorCode.INVALID_ARGUMENT.code())) {
+                throw e;
+            }
+            return drop(client, RepositoryLabel.real(Path.of(name)).toString());
+        }
+    }
+
+    private static String drop(VarveClient client, String repository) {
+        RequestTarget target = new RequestTarget(Routes.BACKUP_STATUS).with(QueryParameters.REPOSITORY, repository);
+        var _ = client.document("DELETE", target.text(), null, null);
+        return repository;
     }
 }

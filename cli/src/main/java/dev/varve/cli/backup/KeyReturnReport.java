@@ -129,7 +129,9 @@ final class KeyReturnReport implements KeyReturn.Listener {
                         "%-10s %" + width + "s  %s", outcome.text(), number(count(outcome)), fate(outcome)));
             }
         }
-        if (writes() == 0) {
+        if (counts.keySet().stream().allMatch(Outcome.NEW::equals)) {
+            console.println("Nothing was written: no such key existed at that moment. Check --prefix and --to.");
+        } else if (writes() == 0) {
             console.println(
                     failures() == 0 ? "Nothing was written: no key has to be put back." : "Nothing was written.");
         } else if (rules.write()) {

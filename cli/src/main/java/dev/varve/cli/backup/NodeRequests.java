@@ -158,6 +158,9 @@ final class NodeRequests implements AutoCloseable {
             case OverloadedException e
             when e.code().equals(ErrorCode.NO_LEADER.code()) ->
                 url + " has no leader. 'varve backup create --stale' needs none.";
+            case OverloadedException e
+            when e.code().equals(ErrorCode.NOT_LEADER.code()) ->
+                url + " is not the leader, and only the leader sends its log. --url must name every node.";
             default -> url + ": " + failure.getMessage();
         };
     }

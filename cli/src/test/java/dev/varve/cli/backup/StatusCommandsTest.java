@@ -84,6 +84,23 @@ class StatusCommandsTest {
     }
 
     @Test
+    void aRepositoryIsDroppedByThePathThatCreatedIt() {
+        String relative = Path.of("").toAbsolutePath().relativize(Path.of(repository)) + "/";
+        output("backup", "create", relative);
+        assertThat(output("backup", "drop", relative)).startsWith("Dropped " + repository + " from");
+        assertThat(status()).isEmpty();
+    }
+
+    @Test
+    void anUndoSaysThatTheMomentHasNoKeyWithItsPrefix() {
+        output("backup", "create", repository);
+        assertThat(output("restore", repository, "--prefix", "ap/", "--into", url))
+                .endsWith("Nothing was written: no such key existed at that moment. Check --prefix and --to.\n");
+        assertThat(output("restore", repository, "--prefix", "app/", "--into", url))
+                .endsWith("Nothing was written: no key has to be put back.\n");
+    }
+
+    @Test
     void aRepositoryThatCannotBeOpenedIsReportedByCreateAndByRun() throws IOException {
         output("backup", "create", repository);
         Path marker = Path.of(repository, "varve-repository");
