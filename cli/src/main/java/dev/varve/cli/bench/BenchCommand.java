@@ -214,8 +214,8 @@ public final class BenchCommand implements Callable<Integer> {
         if (rate != null && !(rate > 0 && rate <= 1e7)) {
             throw new Usage("--rate is " + rate + ", but must be above 0 and at most 10,000,000.");
         }
-        if (!prefix.matches("[A-Za-z0-9._~-]{0,200}")) {
-            throw new Usage("--prefix takes letters, digits, '-', '.', '_' and '~' only.");
+        if (!prefix.matches("[A-Za-z0-9._~/:-]{0,200}")) {
+            throw new Usage("--prefix takes letters, digits, '-', '.', '_', '~', '/' and ':' only.");
         }
         if (kind == Kind.BATCH && valueSize * batchSize > VALUE_BYTES_MAX) {
             throw new Usage("A batch of " + batchSize + " values of " + Sizes.show(valueSize) + " exceeds "

@@ -29,7 +29,7 @@ final class RequestWriter {
      * A writer.
      *
      * @param host what the Host header says
-     * @param prefix begins every key: letters, digits, '-', '_', '.', '~' only
+     * @param prefix begins every key: letters, digits, '-', '_', '.', '~', '/', ':' only
      * @param valueBytes size of each value
      * @param rangeLength keys in a range
      * @param batchSize keys in a batch

@@ -191,6 +191,8 @@ class BenchTest {
                         "7",
                         "--batch-size",
                         "9",
+                        "--prefix",
+                        "app/bench:",
                         "--svg",
                         svg.toString(),
                         "-o",
@@ -236,7 +238,7 @@ class BenchTest {
     @Test
     void wrongNumbersAreRefused() {
         for (String option :
-                List.of("--clients=0", "--keys=0", "--gets=101", "--rate=0", "--prefix=a/b", "--operations=0")) {
+                List.of("--clients=0", "--keys=0", "--gets=101", "--rate=0", "--prefix=a&b", "--operations=0")) {
             assertThat(shell.run("bench", "put", option)).as(option).isEqualTo(ExitCode.USAGE);
         }
         assertThat(shell.run("bench", "delete")).isEqualTo(ExitCode.USAGE);
