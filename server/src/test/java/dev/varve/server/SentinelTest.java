@@ -79,7 +79,8 @@ class SentinelTest {
             CompletableFuture<Void> first = start(cluster, "a"); // It waits for the others.
             try {
                 HttpCluster.until("the port is open", () -> isLoading(port));
-                for (String line : List.of("SENTINEL MASTERS", "AUTH secret", "HELLO 3 AUTH default secret")) {
+                for (String line : List.of(
+                        "SENTINEL MASTERS", "AUTH secret", "HELLO 3 AUTH default secret", "CLIENT SETNAME worker")) {
                     try (RedisSocket client = new RedisSocket(port)) {
                         assertThatThrownBy(() -> call(client, line), line).hasCauseInstanceOf(EOFException.class);
                     }

@@ -73,15 +73,15 @@ final class CommandDispatcher {
         } catch (CommandException e) {
             discard(accepted, e.reply());
             Problem problem = e.needsLogin() ? new Problem(ErrorCode.UNAUTHENTICATED, e.reply(), "") : null;
-            refuse(request, problem, e.reply());
+            refuse(request, arguments, problem, e.reply());
         } catch (ServiceException e) {
             discard(accepted, Errors.text(e));
-            refuse(request, Errors.problem(e), Errors.text(e));
+            refuse(request, arguments, Errors.problem(e), Errors.text(e));
         }
     }
 
-    private void refuse(Request request, @Nullable Problem problem, String error) {
-        if (Sentinel.hangsUp(request.command(), error)) {
+    private void refuse(Request request, Arguments arguments, @Nullable Problem problem, String error) {
+        if (Sentinel.hangsUp(request.command(), arguments, error)) {
             connection.takeNoMore();
             connection.answer(request, problem, _ -> {});
         } else {
