@@ -20,6 +20,7 @@ class Loses(enum.Enum):
     """What a program may lose when the node of its connection dies."""
     NOTHING = enum.auto()
     FETCHED_JOBS = enum.auto()
+    MOVED_JOBS = enum.auto()  # A delayed job, for each time that the worker prints "dropped".
     MESSAGES = enum.auto()
 
 
@@ -58,7 +59,7 @@ PROGRAMS = {program.name: program for program in [
     Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h"),
     Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS),
     Program("Laravel", "php/laravel_jobs.php", has_worker=True),
-    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, via="proxy"),
+    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, loses=Loses.MOVED_JOBS, via="proxy"),
     Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True),
     Program("Bull", "node/bull-jobs.cjs", has_worker=True),
     Program("Spring-Session", "java/SpringSessions.java"),

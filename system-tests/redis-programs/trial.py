@@ -8,6 +8,7 @@ sends a message or does a round of calls. Both processes print:
     accepted N    the server has confirmed job N
     refused N     the library has reported an error, so the outcome is unknown
     done N        job N was carried out, or the results of round N are right
+    dropped PID   the worker has got an error while it moved a delayed job from one key to another
     wrong TEXT    a result is wrong
     end           the sender has made its last checks, after the end of its input
 
@@ -15,7 +16,8 @@ A job whose number ends in 1 is delayed. One that ends in 2 fails at first, and 
 
 Jobs may be refused, and messages lost, only during a failover. A failover begins with the jobs that are under way at
 the kill. It ends when the killed node is ready again, and the program has then done 50 jobs in a row without a fault.
-The programs repeat their steps every 50 jobs, so those use every connection."""
+The programs repeat their steps every 50 jobs, so those use every connection. A short run demands fewer. Each failover
+must end before the next kill."""
 
 import contextlib
 import os
@@ -29,7 +31,7 @@ from programs import Loses
 PATIENCE_SECONDS = 120
 UNANSWERED_MAX = 20
 RECOVERY_JOBS = 50
-WORDS = ("ready", "accepted", "refused", "done", "wrong", "end")
+WORDS = ("ready", "accepted", "refused", "done", "dropped", "wrong", "end")
 
 
 def first_recovered(after, failed, streak):
@@ -49,7 +51,7 @@ class Trial:
             "SECRET": server.secret, "KILLS": str(server.kills)}
         self.seen = {word: set() for word in WORDS}
         self.sent, self.news, self.stopped, self.processes = 0, time.monotonic(), False, []
-        self.feeder, self.clock, self.outages = None, [], []
+        self.feeder, self.fed_at, self.clock, self.outages = None, 0, [], []
         self.sender, self.sender_output = self.start("send")
         if program.has_worker:
             threading.Thread(target=self.supervise, daemon=True).start()
@@ -114,34 +116,56 @@ class Trial:
                 self.sent += 1
                 print(self.sent, file=self.sender.stdin)
                 time.sleep(pause)
+        self.fed_at = time.monotonic()
 
     def await_sent(self):
         self.feeder.join()
+        self.wait(lambda: self.answered() == self.sent)
+
+    def last_done(self):
+        return max(map(int, self.seen["done"].copy()), default=0)
+
+    def await_delivery(self):
+        """Without this wait, messages that were lost long before a kill could count as under way."""
+        last = self.answered()
+        if self.program.loses is Loses.MESSAGES and not self.wait(lambda: self.last_done() >= last):
+            self.seen["wrong"].add(f"no message has arrived after {self.last_done()}")
 
     @contextlib.contextmanager
     def outage(self):
         """Notes the first job that is under way when a node is killed, and the last one sent before it is back."""
         first = self.answered() + 1
         if self.program.loses is Loses.MESSAGES:  # They arrive in order.
-            first = min(first, max(map(int, self.seen["done"].copy()), default=0) + 1)
+            first = min(first, self.last_done() + 1)
         yield
         self.outages.append((first, self.sent))
 
     def unexplained(self, failed):
         """Returns in words what the failovers do not explain of the refused or lost jobs, or None."""
         failed = set(map(int, failed))
-        streak = max(1, min(RECOVERY_JOBS, self.sent // (len(self.outages) + 1) // 2))  # A short run has fewer.
-        failovers = [range(first, first_recovered(last, failed, streak)) for first, last in self.outages]
+        failovers = []
+        for (first, last), following in zip(self.outages, [first for first, _ in self.outages[1:]] + [self.sent + 1]):
+            streak = max(1, min(RECOVERY_JOBS, (following - last) // 2))
+            failovers.append(range(first, first_recovered(last, failed, streak)))
+            if failovers[-1].stop + streak > following:
+                return f"it has not done {streak} jobs in a row between jobs {last} and {following}, after a kill"
         outside = [number for number in failed if not any(number in failover for failover in failovers)]
         if outside:
             return (f"{len(outside)} of {self.sent} were refused or lost outside a failover, such as {min(outside)}. "
                     f"The failovers: {[(failover.start, failover.stop - 1) for failover in failovers]}")
-        if failovers and failovers[-1].stop + streak - 1 > self.sent:
-            return f"it has not done {streak} jobs in a row after the last failover"
         return None
 
     def missing(self):
         return self.seen["accepted"].copy() - self.seen["done"].copy()
+
+    def unexcused(self, loses, kills):
+        """Returns the jobs that are not done, unless the library can have lost them."""
+        missing, allowed = self.missing(), 0
+        if loses is Loses.FETCHED_JOBS:
+            allowed = kills * self.program.fetchers
+        elif loses is Loses.MOVED_JOBS and all(number.endswith("1") for number in missing):
+            allowed = min(kills, len(self.seen["dropped"]))
+        return missing if len(missing) > allowed else set()
 
     def await_redelivery(self):
         """Starts a worker whose clock is ahead, once the queue is empty. Returns the jobs that were not done before."""
@@ -156,12 +180,10 @@ class Trial:
 
     def finish(self, kills):
         """Returns the outcome in words."""
-        self.wait(lambda: self.answered() == self.sent)
         waiting = self.await_redelivery() if kills and self.program.redelivery else set()
         loses = self.program.loses if kills else Loses.NOTHING
-        allowed = kills * self.program.fetchers if loses is Loses.FETCHED_JOBS else 0
         if self.wait(lambda: str(self.sent) in self.seen["done"] if loses is Loses.MESSAGES
-                     else len(self.missing()) <= allowed):
+                     else not self.unexcused(loses, kills)):
             self.wait(lambda: not self.missing(), seconds=30 if loses is Loses.FETCHED_JOBS else 2)
         with contextlib.suppress(BrokenPipeError):
             self.sender.stdin.close()
@@ -169,7 +191,7 @@ class Trial:
         missing, refused = self.missing(), self.seen["refused"].copy()
         if self.seen["wrong"]:
             return self.failure(min(self.seen["wrong"]))
-        if loses is not Loses.MESSAGES and len(missing) > allowed:
+        if loses is not Loses.MESSAGES and self.unexcused(loses, kills):
             return self.failure(f"{len(missing)} of {self.sent} are not done, such as {min(missing)}")
         if fault := self.unexplained(refused | missing if loses is Loses.MESSAGES else refused):
             return self.failure(fault)

@@ -4,6 +4,7 @@
 
 use Symfony\Component\Messenger\Bridge\Redis\Transport\RedisTransportFactory;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Handler\HandlersLocator;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
@@ -22,11 +23,30 @@ $connect = function () {
     return (new RedisTransportFactory())->createTransport("redis://127.0.0.1:$port", $options, new PhpSerializer());
 };
 
+// The library moves a delayed job to the stream with ZPOPMIN and then XADD. An error in either can lose the job.
+ini_set('zend.exception_ignore_args', '0');
+$crash = function (Throwable $e) {
+    $calls = array_map(
+        fn ($call) => $call['function'] === 'rawCommand' ? $call['args'][0] : $call['function'],
+        array_slice($e->getTrace(), 0, 2)
+    );
+    if (in_array($calls, [['ZPOPMIN', 'get'], ['add', 'get']], true)) {
+        say('dropped', getmypid());
+    }
+    fwrite(STDERR, "$e\n");
+    exit(1);
+};
+
 if (works()) {
+    set_exception_handler($crash);
     $transport = $connect();
-    $handler = function (ArrayObject $job) use ($transport) {
+    $handler = function (ArrayObject $job) use ($transport, $crash) {
         if ($job['number'] % 10 === 2 && !isset($job['retried'])) {
-            $transport->send(new Envelope(new ArrayObject(['number' => $job['number'], 'retried' => true])));
+            try {
+                $transport->send(new Envelope(new ArrayObject(['number' => $job['number'], 'retried' => true])));
+            } catch (TransportException $e) {
+                $crash($e); // As in Symfony's listener for retries. The worker would otherwise delete the job.
+            }
             throw new RuntimeException('the first attempt fails');
         }
         say('done', $job['number']);

@@ -1,6 +1,8 @@
 """Django Channels: a group gets messages through both of its layers for Redis."""
 
 import asyncio
+import collections
+import logging
 import threading
 import traceback
 
@@ -13,6 +15,10 @@ from scenario import FAILS_OVER, PASSWORD, SENTINELS, URL, each_number, say
 # The layer with channels does not connect again after it has lost its server.
 KINDS = [RedisChannelLayer] if FAILS_OVER else [RedisChannelLayer, RedisPubSubChannelLayer]
 
+# group_send drops a message if the channel already holds 100, and only logs that. So the sender waits for the consumer.
+UNDER_WAY_MAX = 20
+logging.basicConfig(level=logging.INFO)
+
 
 def hosts():
     """Each layer needs its own copy: this version removes the sentinels from it, and would then use localhost:6379."""
@@ -24,6 +30,8 @@ loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
 senders = [kind(hosts=hosts()) for kind in KINDS]
 consumers = []
+recent = {kind: collections.deque(maxlen=UNDER_WAY_MAX) for kind in KINDS}
+last_received = dict.fromkeys(KINDS, 0)
 
 
 def run(coroutine):
@@ -33,7 +41,9 @@ def run(coroutine):
 async def consume(layer, channel):
     while True:
         try:
-            say("done", (await layer.receive(channel))["number"])
+            number = (await layer.receive(channel))["number"]
+            last_received[type(layer)] = max(last_received[type(layer)], number)
+            say("done", number)
         except Exception:
             traceback.print_exc()
             await asyncio.sleep(0.1)
@@ -52,7 +62,11 @@ async def join(kind):
 
 async def send(number):
     index = number % len(KINDS)
-    await senders[index].group_send(KINDS[index].__name__, {"type": "chat.message", "number": number})
+    kind = KINDS[index]
+    while len(recent[kind]) == UNDER_WAY_MAX and recent[kind][0] > last_received[kind]:
+        await asyncio.sleep(0.01)
+    await senders[index].group_send(kind.__name__, {"type": "chat.message", "number": number})
+    recent[kind].append(number)
 
 
 for each in KINDS:
