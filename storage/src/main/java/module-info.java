@@ -8,6 +8,7 @@ module dev.varve.storage {
     requires org.lz4.java;
     requires com.dynatrace.hash4j;
     requires org.slf4j;
+    requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;
 
     exports dev.varve.storage;

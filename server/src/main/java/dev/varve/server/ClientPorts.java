@@ -29,7 +29,6 @@ import dev.varve.service.waits.WaitingMemory;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.ProcessorYield;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -81,7 +80,7 @@ final class ClientPorts {
                 environment.ticker()::nanos,
                 environment.wallClock());
         network.traffic().slow().setThreshold(options.insight().slowRequest());
-        loops = new EventLoops(network, options.eventLoops(), () -> new ProcessorYield(network::now)::offer);
+        loops = new EventLoops(network, options.eventLoops());
         try {
             http = bind(
                     "--http",

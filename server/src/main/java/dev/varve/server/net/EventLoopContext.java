@@ -40,7 +40,7 @@ public final class EventLoopContext {
 
     private final NetworkContext network;
     private final EventLoop eventLoop;
-    private final YieldingSelect select;
+    private final RoundCounter rounds;
     private final LoopMetrics metrics = new LoopMetrics();
     private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
@@ -49,8 +49,8 @@ public final class EventLoopContext {
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
     private volatile @Nullable Future<?> ticks;
 
-    EventLoopContext(NetworkContext network, EventLoop eventLoop, YieldingSelect select) {
-        this.select = select;
+    EventLoopContext(NetworkContext network, EventLoop eventLoop, RoundCounter rounds) {
+        this.rounds = rounds;
         this.network = network;
         this.eventLoop = eventLoop;
         this.traffic = network.traffic().newLoop();
@@ -94,9 +94,9 @@ public final class EventLoopContext {
         return metrics;
     }
 
-    /** See {@link YieldingSelect#round}. */
+    /** See {@link RoundCounter#round}. */
     long round() {
-        return select.round();
+        return rounds.round();
     }
 
     LoopTraffic traffic() {
@@ -180,7 +180,6 @@ public final class EventLoopContext {
             }
             answer = next;
         }
-        select.answered(answered.size());
         for (Connection connection : answered) {
             connection.guard(connection::sendAnswers);
         }

@@ -20,7 +20,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 
 /**
  * The event loops of a server. They own all its ports, run their connections, and provide a timer. Two steps close
@@ -36,13 +35,12 @@ public final class EventLoops {
     private final DescriptorGuard descriptors;
 
     /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
-    private record Handlers(Supplier<Runnable> yields, Map<Executor, YieldingSelect> selects)
-            implements IoHandlerFactory {
+    private record Handlers(Map<Executor, RoundCounter> counters) implements IoHandlerFactory {
         @Override
         public IoHandler newHandler(ThreadAwareExecutor executor) {
-            YieldingSelect select = new YieldingSelect(yields.get());
-            selects.put(executor, select);
-            return NioIoHandler.newFactory(SelectorProvider.provider(), () -> select)
+            RoundCounter rounds = new RoundCounter();
+            counters.put(executor, rounds);
+            return NioIoHandler.newFactory(SelectorProvider.provider(), () -> rounds)
                     .newHandler(executor);
         }
 
@@ -52,19 +50,15 @@ public final class EventLoops {
         }
     }
 
-    /**
-     * Starts the threads.
-     *
-     * @param yields creates, for each loop, the action that lets other threads run first
-     */
-    public EventLoops(NetworkContext network, int count, Supplier<Runnable> yields) {
+    /** Starts the threads. */
+    public EventLoops(NetworkContext network, int count) {
         this.network = network;
-        Map<Executor, YieldingSelect> selects = new HashMap<>();
+        Map<Executor, RoundCounter> counters = new HashMap<>();
         group = new MultiThreadIoEventLoopGroup(
-                count, new DefaultThreadFactory("varve-http", true), new Handlers(yields, selects));
+                count, new DefaultThreadFactory("varve-http", true), new Handlers(counters));
         for (EventExecutor executor : group) {
-            YieldingSelect select = Objects.requireNonNull(selects.get(executor));
-            loops.put(executor, new EventLoopContext(network, (EventLoop) executor, select));
+            RoundCounter rounds = Objects.requireNonNull(counters.get(executor));
+            loops.put(executor, new EventLoopContext(network, (EventLoop) executor, rounds));
         }
         loops.values().forEach(EventLoopContext::start);
         timer = loops.values().iterator().next().eventLoop();

@@ -35,20 +35,14 @@ final class RequestRecorder {
         waits.answered(now);
         long began = beganNanos(request, answer);
         if (traffic.picks(Connection.requestBytes(request, answer) + bytes)) {
-            rarelySample(request, answer, error, bytes, now);
+            traffic.sample(connection.describe(request, answer, error, bytes), now);
         }
         if ((stalled || traffic.isSlow(now - began)) && connection.mayBeSlow(request)) {
-            rarelyLog(request, answer, error, bytes, now);
+            logSlow(request, answer, error, bytes, now);
         }
     }
 
-    /** The launcher tells the JVM not to inline this method and the next one. */
-    private void rarelySample(
-            TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
-        traffic.sample(connection.describe(request, answer, error, bytes), now);
-    }
-
-    private void rarelyLog(
+    private void logSlow(
             TimedRequest request, @Nullable PendingAnswer answer, @Nullable ErrorCode error, long bytes, long now) {
         Span span = span(request, answer, now);
         if (stalled && unsent == null) {

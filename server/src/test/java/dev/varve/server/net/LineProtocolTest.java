@@ -47,7 +47,7 @@ class LineProtocolTest {
             2,
             System::nanoTime,
             InstantSource.system());
-    private final EventLoops loops = new EventLoops(network, 1, () -> Thread::yield);
+    private final EventLoops loops = new EventLoops(network, 1);
     private Port port;
 
     @BeforeEach

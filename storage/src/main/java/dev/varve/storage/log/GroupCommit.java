@@ -1,9 +1,8 @@
 package dev.varve.storage.log;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.OwnedThread;
-import dev.varve.storage.io.ProcessorYield;
-import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -13,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,9 +50,6 @@ public final class GroupCommit implements AutoCloseable {
      */
     private static final int SPINS = 1000;
 
-    /** After a group of so many writes, the syncer lets the threads that it has woken add to the next one. */
-    private static final int BUSY_WRITES = 4;
-
     private final Log log;
     private final Sink sink;
     private final long maxPendingBytes;
@@ -63,21 +58,17 @@ public final class GroupCommit implements AutoCloseable {
     private final Condition drained;
     private final OwnedThread syncer;
     private final OwnedThread forcer;
-    private final ProcessorYield others;
 
-    /** The group that gathers writes. Guarded by the append lock. */
+    /** The group that gathers writes. */
+    @GuardedBy("appendLock")
     private Group pending = new Group();
 
-    /**
-     * Committed groups whose completions have not all been called, in the order of the log. Guarded by the commit lock.
-     */
+    /** Committed groups whose completions have not all been called, in the order of the log. */
+    @GuardedBy("commitLock")
     private final Queue<Group> unreported = new ArrayDeque<>();
 
     /** Number of writes in {@link #pending}. Written under the append lock; the syncer reads it before it parks. */
     private volatile int pendingWrites;
-
-    /** True if the syncer was asked for a commit. It polls for that, and not for writes that their writers commit. */
-    private volatile boolean handedOver;
 
     private volatile boolean parked;
     private volatile boolean forceDue;
@@ -174,9 +165,8 @@ public final class GroupCommit implements AutoCloseable {
         private boolean force;
     }
 
-    GroupCommit(Log log, Sink sink, long maxPendingBytes, Ticker ticker) {
+    GroupCommit(Log log, Sink sink, long maxPendingBytes) {
         this.log = log;
-        this.others = new ProcessorYield(ticker::nanos);
         this.sink = sink;
         this.maxPendingBytes = maxPendingBytes;
         this.commitLock = log.commitLock();
@@ -240,6 +230,7 @@ public final class GroupCommit implements AutoCloseable {
         return true;
     }
 
+    @GuardedBy("appendLock")
     private Group append(Write write) throws IOException {
         if (closed) {
             throw new IOException("the log is closed");
@@ -314,6 +305,7 @@ public final class GroupCommit implements AutoCloseable {
      * Commits the group unless it is already committed. The caller holds the commit lock, which this method releases.
      * Later writes need no help: each writer commits its own group or wakes the syncer.
      */
+    @SuppressWarnings("GuardedBy") // The checker cannot follow a lock from one method into the next.
     private void commitAndUnlock(Group group) {
         try {
             if (!group.done.isDone()) {
@@ -324,7 +316,8 @@ public final class GroupCommit implements AutoCloseable {
         }
     }
 
-    /** Commits the pending group. The caller holds the commit lock. */
+    /** Commits the pending group. */
+    @GuardedBy("commitLock")
     private void commitPending() {
         Group group;
         LogWriter.Batch batch;
@@ -374,6 +367,7 @@ public final class GroupCommit implements AutoCloseable {
      * completion commits a group by a write of its own, the completions of that group are called after all earlier
      * ones.
      */
+    @GuardedBy("commitLock")
     private void complete(Group group, @Nullable IOException failure) {
         group.done.complete(failure);
         unreported.add(group);
@@ -407,33 +401,22 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     private void wakeSyncer() {
-        if (!handedOver) {
-            handedOver = true;
-        }
         if (parked) {
             syncer.wake();
         }
     }
 
     private void syncLoop() {
-        BooleanSupplier hasWrites = () -> handedOver;
-        Runnable sleep = this::sleep;
-        boolean busy = false;
         while (true) {
-            handedOver = false;
             if (pendingWrites == 0) {
                 if (closed) {
                     return; // Closing commits what is left.
                 }
-                others.await(hasWrites, sleep);
+                sleep();
                 continue;
-            }
-            if (busy) {
-                others.offer();
             }
             commitLock.lock();
             try {
-                busy = pendingWrites >= BUSY_WRITES;
                 commitPending();
             } catch (OutOfMemoryError e) {
                 LockSupport.parkNanos(1_000_000); // Nothing was taken. There may be memory at the next attempt.

@@ -119,7 +119,7 @@ public final class Log implements Closeable {
 
     /** Starts to accept writes from many threads; see {@link GroupCommit}. */
     public GroupCommit groupCommit(GroupCommit.Sink sink, long maxPendingBytes) {
-        return new GroupCommit(this, sink, maxPendingBytes, writer.ticker());
+        return new GroupCommit(this, sink, maxPendingBytes);
     }
 
     ReentrantLock appendLock() {

@@ -423,10 +423,6 @@ final class LogWriter {
         }
     }
 
-    Ticker ticker() {
-        return ticker;
-    }
-
     WaitLog diskWaits() {
         return diskWaits;
     }

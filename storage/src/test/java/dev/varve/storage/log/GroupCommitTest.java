@@ -25,11 +25,8 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -100,55 +97,6 @@ class GroupCommitTest {
         assertThat(committing).hasSize(2);
         assertThat(committing.getFirst()).isSameAs(Thread.currentThread());
         assertThat(committing.getLast().getName()).isEqualTo("varve-syncer");
-    }
-
-    /** Otherwise a writer that needs no fsync, and so commits by itself, would keep the syncer polling. */
-    @Test
-    void theSyncerPollsOnlyForWritesThatAreHandedToIt() throws Exception {
-        AtomicLong micros = new AtomicLong();
-        AtomicBoolean paused = new AtomicBoolean();
-        CompletableFuture<Thread> started = new CompletableFuture<>();
-        CompletableFuture<Boolean> polling = new CompletableFuture<>();
-        CompletableFuture<Boolean> resumed = new CompletableFuture<>();
-        Ticker ticker = () -> {
-            if (micros.get() > 0) { // After the constructor, only the syncer reads this clock.
-                started.complete(Thread.currentThread());
-            }
-            if (paused.get()) {
-                polling.complete(true);
-                resumed.join();
-            }
-            return TimeUnit.MICROSECONDS.toNanos(micros.incrementAndGet());
-        };
-        try (GroupCommit commits = new GroupCommit(log, writes -> {}, Integer.MAX_VALUE, ticker)) {
-            Thread syncer = started.join();
-            while (syncer.getState() != Thread.State.WAITING) { // This first wait will seem short.
-                LockSupport.parkNanos(100_000);
-            }
-            submit(commits, (_, _) -> paused.set(true));
-            polling.join();
-            FrameEncoder frames = write(null).frames();
-            FutureTask<Boolean> unforced = new FutureTask<>(() -> {
-                commits.commit(new GroupCommit.Write(frames, false, null));
-                return true;
-            });
-            long before = micros.get();
-            commits.exclusively(() -> {
-                Thread.ofPlatform().start(unforced);
-                while (commits.pendingSize().writes() == 0) {
-                    LockSupport.parkNanos(100_000);
-                }
-                resumed.complete(true);
-                while (!log.commitLock().hasQueuedThread(syncer)) {
-                    LockSupport.parkNanos(100_000);
-                }
-            });
-            unforced.get();
-
-            assertThat(micros.get() - before)
-                    .as("the poll lasted until its end")
-                    .isGreaterThan(200);
-        }
     }
 
     @Test
