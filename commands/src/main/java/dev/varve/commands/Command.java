@@ -80,7 +80,7 @@ public record Command(
         return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, observer);
     }
 
-    /** Changes users. */
+    /** Changes users. Unless the rows are {@link UserRows}, any user may be among them. */
     public static Command changeUsers(SystemRows rows, Sender sender) {
         return new Command(List.of(), new WriteBatch(), List.of(), OnFailure.ABORT, 0, null, sender, rows);
     }

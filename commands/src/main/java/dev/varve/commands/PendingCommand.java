@@ -99,14 +99,11 @@ final class PendingCommand implements WriteCallback {
     /** The wait that the command's observer was told of; null if there is none. */
     private WaitObserver.@Nullable Wait observed;
 
-    /** Whether a probe has found its key cold. The submitting thread sets it before it takes the lock. */
-    boolean probedCold;
-
     /** How many runs were started. */
     int runs;
 
     /** Whether a slow run was dropped because one of its keys had expired meanwhile. */
-    boolean outrun;
+    boolean expiredDuringRun;
 
     // ---- As a write ----
 
@@ -252,16 +249,6 @@ final class PendingCommand implements WriteCallback {
         command.keys().forEach(key -> keys.add(new HeldKey(key)));
         used.forEach(key -> keys.add(new HeldKey(key.key)));
         return keys;
-    }
-
-    /** Returns whether the command is one operation on one key, and could have a second quick run. */
-    boolean mayProbe() {
-        WaitObserver observer = command.observer();
-        return command.operations().size() == 1
-                && note == null
-                && observer != null
-                && observer.eventLoop() != null
-                && command.keys().size() == 1;
     }
 
     /** Returns the event loop for a second quick run, or null. The pool reads several keys sooner, in parallel. */

@@ -3,7 +3,6 @@ package dev.varve.commands;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.Stored;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -21,20 +20,6 @@ final class Prefetch {
     private static final int VALUE_BYTES_MAX = 64 << 10;
 
     private Prefetch() {}
-
-    /**
-     * Returns whether the only operation of a command needs the disk for its only key. The system has then usually
-     * started to read it. Never blocks.
-     */
-    static boolean isCold(Command command, StateReader state) {
-        boolean withValue = !command.operations().getFirst().keysWithValue().isEmpty();
-        try {
-            Stored found = state.keys().key(command.keys().getFirst(), withValue ? VALUE_BYTES_MAX : -1, true);
-            return found != null && found.isCold();
-        } catch (RuntimeException e) {
-            return false; // The run meets the same failure, and reports it.
-        }
-    }
 
     /** Starts the reads for a slow run on further threads. The run itself reads the first part of the keys. */
     static void start(PendingCommand pending, StateReader state, Executor pool) {

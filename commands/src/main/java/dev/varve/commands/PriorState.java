@@ -81,7 +81,7 @@ final class PriorState implements ReadCosts {
         void readsDisk(PendingCommand command, boolean first);
 
         /** Called now and then by a slow run that computes. */
-        void goesOn();
+        void progressed();
 
         /** Returns what deletes the keys that have expired. */
         KeyExpiry expiry();
@@ -169,10 +169,10 @@ final class PriorState implements ReadCosts {
     PendingCommand basis;
 
     /** The latest deadline that the run has taken as passed, or 0. The log must say so before the run takes effect. */
-    long passedMicros;
+    long latestExpiredMicros;
 
     /** The earliest deadline that the run has taken as not passed. */
-    long pendingMicros = Long.MAX_VALUE;
+    long earliestLiveMicros = Long.MAX_VALUE;
 
     /** The range that the run has tried to delete although its command does not hold it, or null. */
     @Nullable
@@ -394,7 +394,7 @@ final class PriorState implements ReadCosts {
         if (systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
             return state.keys().find(key, false) == null; // Expiry may have deleted both since the scan began.
         }
-        passedMicros = Math.max(passedMicros, deadlineMicros);
+        latestExpiredMicros = Math.max(latestExpiredMicros, deadlineMicros);
         return true;
     }
 
@@ -404,14 +404,14 @@ final class PriorState implements ReadCosts {
             return false;
         }
         if (deadline > nowMicros() || !state.hidesOverdue()) {
-            pendingMicros = Math.min(pendingMicros, deadline);
+            earliestLiveMicros = Math.min(earliestLiveMicros, deadline);
             return false;
         }
         requireCommitted(key); // The overlay has no deadline rows.
         if (systemRow(DeadlineRow.of(deadline, key.key)) == null) {
             return false; // A program has set this deadline itself, and the key never expires.
         }
-        passedMicros = Math.max(passedMicros, deadline);
+        latestExpiredMicros = Math.max(latestExpiredMicros, deadline);
         return true;
     }
 
@@ -425,7 +425,7 @@ final class PriorState implements ReadCosts {
 
     /** Takes the deadlines up to a time as passed, as far as they have. */
     void passTime(long micros) {
-        passedMicros = Math.max(passedMicros, Math.min(micros, nowMicros()));
+        latestExpiredMicros = Math.max(latestExpiredMicros, Math.min(micros, nowMicros()));
     }
 
     /** Stops the run if a key has a pending write, whose revision is not known yet. */
@@ -578,7 +578,7 @@ final class PriorState implements ReadCosts {
             needThread();
             stepsLeft = CLOCK_STEPS;
             requireTime();
-            host.goesOn();
+            host.progressed();
         }
     }
 

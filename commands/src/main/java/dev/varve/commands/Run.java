@@ -33,8 +33,11 @@ final class Run {
     final PendingCommand pending;
     final PriorState prior;
 
-    /** The sequencer's count of the events that make a slow run invalid, when this one was created. */
-    final long upsets;
+    /** The sequencer's count of failed writes when this run was created. */
+    final long failedWrites;
+
+    /** Whether the sender's user was changed during this slow run. */
+    boolean userChanged;
 
     private final Command command;
     private final StateReader state;
@@ -58,10 +61,10 @@ final class Run {
             StateReader state,
             RequestTable requests,
             Proposer proposer,
-            long upsets) {
+            long failedWrites) {
         this.pending = pending;
         this.prior = prior;
-        this.upsets = upsets;
+        this.failedWrites = failedWrites;
         this.command = pending.command;
         this.state = state;
         this.requests = requests;

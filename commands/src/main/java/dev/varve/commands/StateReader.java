@@ -73,6 +73,11 @@ public interface StateReader {
         return false;
     }
 
+    /** Returns the memory budget of the store, of which the commands in flight may take a part. */
+    default long heapBytes() {
+        return Long.MAX_VALUE;
+    }
+
     /** Returns the limits for the values of a write. */
     ValueLimits limits();
 

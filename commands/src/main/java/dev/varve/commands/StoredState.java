@@ -109,6 +109,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public long heapBytes() {
+        return state.environment().heapBytes();
+    }
+
+    @Override
     public long nanos() {
         return state.environment().ticker().nanos();
     }

@@ -1,6 +1,8 @@
 package dev.varve.commands;
 
 import dev.varve.storage.StoreException;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +20,9 @@ final class UserBarrier {
 
     /** Commands that an older table allowed must be checked again. The largest number while there is a change. */
     private long revision;
+
+    /** The slow runs in progress. They check rights while they run, so a change of their user makes them invalid. */
+    private final Set<Run> slowRuns = new HashSet<>();
 
     UserBarrier(StateReader state) {
         this.state = state;
@@ -52,7 +57,19 @@ final class UserBarrier {
         if (write.command.users() != null) {
             change = write;
             revision = Long.MAX_VALUE;
+            for (Run run : slowRuns) {
+                run.userChanged |= !(write.command.users() instanceof UserRows rows)
+                        || rows.names().contains(run.pending.command.sender().user());
+            }
         }
+    }
+
+    void started(Run slow) {
+        slowRuns.add(slow);
+    }
+
+    void finished(Run slow) {
+        slowRuns.remove(slow);
     }
 
     /** Called when a write has ended. */

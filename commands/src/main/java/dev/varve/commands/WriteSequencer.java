@@ -38,13 +38,14 @@ import org.jspecify.annotations.Nullable;
  * <p>A plain write is encoded before the lock, and needs no decision. Any other command gets a {@link Run}. A <em>quick
  * run</em> is made by the submitting thread under the lock, so nothing can interfere. If it stops, the command queues
  * on its keys and waits; see {@link PriorState.Wait}. A <em>slow run</em> is made by a thread of the read pool without
- * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, or a key that
- * has expired since. The committing thread never applies the operations of commands that have waited.
+ * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, if a key that
+ * it has read has expired since, or if its user was changed. After an expiry the next run <em>pins</em> the
+ * {@link ExpiryTime}: commands that would advance it wait. The committing thread never applies the operations of
+ * commands that have waited.
  *
  * <p>A quick run that misses its only key in memory has usually made the system start to read it. So the sender's event
  * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
- * command is spared two thread switches. Starting a read takes longer than a decision. So after a miss the next command
- * {@linkplain Prefetch#isCold probes its key} before it takes the lock. If the key is cold, it skips its first run.
+ * command is spared two thread switches.
  *
  * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
  * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when
@@ -65,7 +66,7 @@ public final class WriteSequencer {
     static final int RUNS_MAX = 32;
 
     /** For so long a run may keep the keys of other users from expiring. */
-    private static final long SHELTER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long PIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
@@ -86,9 +87,6 @@ public final class WriteSequencer {
 
     private volatile BiConsumer<Sender, List<KeyRange>> rangeDeletes = (sender, ranges) -> {};
 
-    /** Whether the last command that could have a second quick run has missed its key in memory. Only a hint. */
-    private volatile boolean missesKeys;
-
     /** The failure for new commands while the sequencer is suspended, or null. */
     @GuardedBy("lock")
     private @Nullable StoreException suspended;
@@ -105,7 +103,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private long lastSequence;
 
-    /** Guarded by the lock, except for {@link Admission#isCrowded}. */
+    @GuardedBy("lock")
     private final Admission admission;
 
     private final ValueMemory memory;
@@ -116,38 +114,39 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private final UserBarrier users;
 
-    /** Counts the accepted writes that have failed, and the changes of users. Each makes the slow runs invalid. */
+    /** Counts the accepted writes that have failed. A slow run may have read them, so it is dropped. */
     @GuardedBy("lock")
-    private long upsets;
+    private long failedWrites;
 
     /** The latest {@link ExpiryTime} that was proposed in this epoch and has not failed, or 0. */
     @GuardedBy("lock")
-    private long passedMicros;
+    private long expiryTimeMicros;
 
     /** Its write, until that has ended. */
     @GuardedBy("lock")
-    private @Nullable PendingCommand timeWrite;
+    private @Nullable PendingCommand expiryTimeWrite;
 
-    /** A slow run during which no time is logged, since that has ended an earlier run of its command; or null. */
+    /** The slow run that pins the expiry time, or null. */
     @GuardedBy("lock")
-    private @Nullable Run sheltered;
+    private @Nullable Run pinningRun;
 
     @GuardedBy("lock")
-    private long shelteredSinceNanos;
+    private long pinnedSinceNanos;
 
-    /** Whether that run holds back a command of another user. Written under the lock. */
-    private volatile boolean holdsBackOthers;
+    /** Whether that run blocks a command of another user. Written under the lock. */
+    private volatile boolean pinBlocksOthers;
 
-    /** The commands that need to log the time, and wait for the end of that run. */
+    /** The commands that must advance the expiry time, and wait for the end of that run. */
     @GuardedBy("lock")
-    private final List<PendingCommand> heldBack = new ArrayList<>();
+    private final List<PendingCommand> blockedByPin = new ArrayList<>();
 
     /** The slow run that the holder of the lock has just ended, so that it can make the next one; or null. */
     @GuardedBy("lock")
     private @Nullable Run endedRun;
 
+    /** The slow run that the thread of {@link #endedRun} makes next, or null. */
     @GuardedBy("lock")
-    private @Nullable Run takenRun;
+    private @Nullable Run nextRun;
 
     /**
      * Creates a sequencer with nothing in flight. It owns neither threads nor files, so it need not be closed.
@@ -168,7 +167,7 @@ public final class WriteSequencer {
         this.pool = pool;
         this.quickSteps = limits.quickSteps();
         this.proposer = proposer;
-        long bytesMax = Math.min(limits.maxBytes(), Runtime.getRuntime().maxMemory() / 8);
+        long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
         this.memory = new ValueMemory(Math.min(valueBytes, bytesMax), state.limits());
         this.admission = new Admission(limits, memory);
         this.outbox = new Outbox(admission);
@@ -201,26 +200,21 @@ public final class WriteSequencer {
         do {
             try {
                 pending = new PendingCommand(
-                        this,
-                        state,
-                        command,
-                        requests.note(command),
-                        durability,
-                        deadlineNanos,
-                        callback,
-                        admission.isCrowded());
+                        this, state, command, requests.note(command), durability, deadlineNanos, callback, isCrowded());
                 pending.encodeEarly(proposer);
                 if (command.operations().size() > 1) {
                     state.keys().expect(command.keys());
-                } else if (missesKeys && pending.mayProbe()) {
-                    pending.probedCold = Prefetch.isCold(command, state);
-                    missesKeys = pending.probedCold;
                 }
             } catch (StoreException e) {
                 callback.accept(new Outcome.Failed(e));
                 return;
             }
         } while (!enter(pending));
+    }
+
+    @SuppressWarnings("GuardedBy") // Admission answers this without the lock.
+    private boolean isCrowded() {
+        return admission.isCrowded();
     }
 
     /**
@@ -239,7 +233,6 @@ public final class WriteSequencer {
             if (suspended != null) {
                 outbox.tellLater(pending, new Outcome.Failed(suspended));
             } else if (!admission.enter(pending)) {
-                missesKeys = false; // Refused commands should not keep the disk busy.
                 outbox.tellLater(pending, new Outcome.Failed(admission.overloaded(pending.tenant())));
             } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
@@ -269,8 +262,8 @@ public final class WriteSequencer {
         try {
             settle();
             suspended = reason;
-            passedMicros = 0;
-            timeWrite = null;
+            expiryTimeMicros = 0;
+            expiryTimeWrite = null;
             expiry.end();
             sweeper.end();
             for (PendingCommand command : waiting.clear()) {
@@ -432,9 +425,6 @@ public final class WriteSequencer {
                                     + " times, since other writes used its keys; nothing was written"));
         } else if (!own && pending.hasOperations()) {
             startSlowRun(pending);
-        } else if (own && pending.probedCold && pending.runs == 0) {
-            pending.runs++;
-            awaitDisk(pending);
         } else {
             Run run = newRun(pending, false);
             run.run();
@@ -446,7 +436,7 @@ public final class WriteSequencer {
     private Run newRun(PendingCommand pending, boolean slow) {
         pending.runs++;
         PriorState prior = new PriorState(pending, state, host, memory, slow, quickSteps);
-        return new Run(pending, prior, state, requests, proposer, upsets);
+        return new Run(pending, prior, state, requests, proposer, failedWrites);
     }
 
     /** Proposes the effects of a run, gives its answer, or lets its command wait. */
@@ -458,21 +448,22 @@ public final class WriteSequencer {
             await(pending, prior, prior.wait);
             return;
         }
-        if (prior.passedMicros > passedMicros && sheltered != null) {
+        if (prior.latestExpiredMicros > expiryTimeMicros && pinningRun != null) {
             waiting.enqueue(pending);
-            heldBack.add(pending);
+            blockedByPin.add(pending);
             String user = pending.tenant().user();
-            if (!user.equals(sheltered.pending.tenant().user()) && !user.equals(Tenant.SYSTEM.user())) {
-                holdsBackOthers = true;
+            if (!user.equals(pinningRun.pending.tenant().user()) && !user.equals(Tenant.SYSTEM.user())) {
+                pinBlocksOthers = true;
             }
             return;
         }
-        if (prior.passedMicros > passedMicros && isRefused(pending, logTime(prior.nowMicros()))) {
+        if (prior.latestExpiredMicros > expiryTimeMicros && isRefused(pending, logTime(prior.nowMicros()))) {
             return;
         }
         Effects effects = run.effects;
         if (effects == null) {
-            PendingCommand basis = PendingCommand.later(prior.basis, prior.passedMicros > 0 ? timeWrite : null);
+            PendingCommand basis =
+                    PendingCommand.later(prior.basis, prior.latestExpiredMicros > 0 ? expiryTimeWrite : null);
             outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
             waiting.dequeue(pending);
         } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {
@@ -505,7 +496,6 @@ public final class WriteSequencer {
         if (loop == null) {
             startSlowRun(pending);
         } else {
-            missesKeys = true;
             outbox.add(() -> repeatOn(loop, pending));
         }
     }
@@ -516,8 +506,8 @@ public final class WriteSequencer {
         PendingCommand write = systemWrite();
         StoreException refusal = proposeSystem(write, new ExpiryTime(micros), new Expiries.Part());
         if (refusal == null) {
-            passedMicros = micros;
-            timeWrite = write;
+            expiryTimeMicros = micros;
+            expiryTimeWrite = write;
         }
         return refusal;
     }
@@ -614,7 +604,6 @@ public final class WriteSequencer {
         pending.sequence = ++lastSequence;
         pending.epoch = requests.epoch();
         users.proposed(pending);
-        upsets += pending.command.users() == null ? 0 : 1;
         effects.write().submit();
         // If the write has ended by now, it was refused or the state includes it. If it ends right after this check, it
         // is in `completions` and leaves the overlay in the next iteration of `settle`.
@@ -633,13 +622,13 @@ public final class WriteSequencer {
         write.released = true;
         if (write.failure != null) {
             write.decided(write.effects().ended());
-            upsets += write.inOverlay ? 1 : 0;
-            passedMicros = write == timeWrite ? 0 : passedMicros;
+            failedWrites += write.inOverlay ? 1 : 0;
+            expiryTimeMicros = write == expiryTimeWrite ? 0 : expiryTimeMicros;
             if (write.takesRoom()) {
                 requests.giveBack(write);
             }
         }
-        timeWrite = write == timeWrite ? null : timeWrite;
+        expiryTimeWrite = write == expiryTimeWrite ? null : expiryTimeWrite;
         if (write.answerDue) {
             outbox.tellLater(write, write.outcome());
         }
@@ -682,10 +671,10 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void startSlowRun(PendingCommand pending) {
         Run run = newRun(pending, true);
-
+        users.started(run);
         pending.waitsFor(null);
-        if (endedRun != null && takenRun == null && endedRun.passesThreadTo(run)) {
-            takenRun = run;
+        if (endedRun != null && nextRun == null && endedRun.passesThreadTo(run)) {
+            nextRun = run;
         } else {
             outbox.add(() -> handToPool(run));
         }
@@ -717,20 +706,20 @@ public final class WriteSequencer {
             if (late != null) {
                 run.fail(late);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended while it waited for a thread.
-                if (run.pending.outrun) {
-                    shelter(run);
+                if (run.pending.expiredDuringRun) {
+                    pinExpiryTime(run);
                 }
                 run.run();
             }
         }
     }
 
-    private void shelter(Run run) {
+    private void pinExpiryTime(Run run) {
         lock.lock();
         try {
-            if (sheltered == null) {
-                sheltered = run;
-                shelteredSinceNanos = state.nanos();
+            if (pinningRun == null) {
+                pinningRun = run;
+                pinnedSinceNanos = state.nanos();
             }
         } finally {
             lock.unlock();
@@ -739,13 +728,13 @@ public final class WriteSequencer {
     }
 
     @GuardedBy("lock")
-    private void endShelter() {
-        sheltered = null;
-        holdsBackOthers = false;
-        for (PendingCommand held : heldBack) {
-            waiting.wake(held);
+    private void unpinExpiryTime() {
+        pinningRun = null;
+        pinBlocksOthers = false;
+        for (PendingCommand blocked : blockedByPin) {
+            waiting.wake(blocked);
         }
-        heldBack.clear();
+        blockedByPin.clear();
     }
 
     /** Concludes a slow run, or drops it. Returns another one that the caller has to make, or null. */
@@ -755,21 +744,22 @@ public final class WriteSequencer {
         lock.lock();
         try {
             settle();
+            users.finished(run);
             endedRun = run;
-            if (run == sheltered) {
-                endShelter();
+            if (run == pinningRun) {
+                unpinExpiryTime();
             }
-            boolean outrun = run.prior.pendingMicros <= passedMicros;
-            run.pending.outrun |= outrun;
-            if ((run.upsets != upsets || outrun) && !run.exceedsLimit()) {
+            boolean expired = run.prior.earliestLiveMicros <= expiryTimeMicros;
+            run.pending.expiredDuringRun |= expired;
+            if ((run.failedWrites != failedWrites || run.userChanged || expired) && !run.exceedsLimit()) {
                 waiting.wake(run.pending);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 conclude(run);
             }
             settle();
-            next = takenRun;
+            next = nextRun;
             endedRun = null;
-            takenRun = null;
+            nextRun = null;
             actions = outbox.take();
         } finally {
             lock.unlock();
@@ -799,12 +789,12 @@ public final class WriteSequencer {
         }
 
         @Override
-        public void goesOn() {
-            if (holdsBackOthers) {
+        public void progressed() {
+            if (pinBlocksOthers) {
                 lock.lock();
                 try {
-                    if (state.nanos() - shelteredSinceNanos > SHELTER_NANOS) {
-                        endShelter();
+                    if (state.nanos() - pinnedSinceNanos > PIN_NANOS) {
+                        unpinExpiryTime();
                     }
                 } finally {
                     lock.unlock();

@@ -233,7 +233,8 @@ final class RandomInterleaving {
 
     private void changeUsers() {
         log.refusedNext = chance(50) ? "app" : "";
-        issue(Command.changeUsers(frames -> frames, new Sender("admin", log.usersRevision, 0)));
+        issue(Command.changeUsers(
+                new UserRows(Set.of("app"), frames -> frames), new Sender("admin", log.usersRevision, 0)));
     }
 
     /** A node has checked the command against the users that it knows, and has refused it unless they were older. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** No write of a user follows a change that forbids it, and no other user notices the change. */
@@ -29,7 +30,8 @@ class UserBarrierTest {
 
     private Answer forbid(String user) {
         log.refusedNext = user;
-        return submit(Command.changeUsers(frames -> frames, new Sender("admin", log.usersRevision, 0)));
+        return submit(Command.changeUsers(
+                new UserRows(Set.of(user), frames -> frames), new Sender("admin", log.usersRevision, 0)));
     }
 
     @Test
@@ -61,6 +63,20 @@ class UserBarrierTest {
         log.commitAll();
         assertThat(delete.failure).extracting(StoreException::kind).isEqualTo(StoreException.Kind.NOT_ALLOWED);
         assertThat(log.applied(KEY)).isNotNull();
+    }
+
+    @Test
+    void changesOfOtherUsersDropNoSlowRun() {
+        log.preload(KEY, KEY);
+        log.setCold(KEY, true);
+        Answer delete = submit(Commands.deleteExisting(KEY).by(new Sender("web", 0, 0)));
+        for (int i = 0; i <= WriteSequencer.RUNS_MAX; i++) {
+            forbid("app");
+            coldReads.runAll();
+            log.commitAll();
+        }
+        assertThat(delete.failure).isNull();
+        assertThat(delete.committed).as("it follows the first change").isEqualTo(3);
     }
 
     @Test

@@ -13,13 +13,9 @@ import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 final class WriteSequencerTest {
 
@@ -80,96 +76,16 @@ final class WriteSequencerTest {
         assertThat(List.of(increment.committed, later.committed)).containsExactly(2L, 3L);
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aKeyThatIsStillMissingIsReadByThePool(boolean probed) {
+    @Test
+    void aKeyThatIsStillMissingIsReadByThePool() {
         ManualExecutor loop = new ManualExecutor();
-        if (probed) {
-            missOnce(loop);
-        }
         log.setCold(A, true);
         Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
         loop.run(0);
         assertThat(List.of(loop.size(), coldReads.size())).containsExactly(0, 1);
         coldReads.runAll();
         log.commitAll();
-        assertThat(increment.committed).isEqualTo(probed ? 2 : 1);
-    }
-
-    @Test
-    void afterAMissTheNextKeyIsProbedWithoutTheLockAndKeepsItsOrder() {
-        ManualExecutor loop = new ManualExecutor();
-        missOnce(loop);
-        log.setColdOnce(A);
-        AtomicInteger reads = new AtomicInteger();
-        log.underLock = () -> {
-            reads.incrementAndGet();
-            var _ = CompletableFuture.supplyAsync(sequencer::stats)
-                    .orTimeout(30, TimeUnit.SECONDS)
-                    .join();
-        };
-        Answer increment = submit(Commands.from(loop, Commands.increment(A, 1)));
-        log.underLock = () -> {};
-        Answer later = submit(Commands.put(A, TWO));
-        assertThat(List.of(reads.get(), loop.size(), log.pending())).containsExactly(1, 1, 0);
-        loop.runAll();
-        assertThat(coldReads.size()).isZero();
-        log.commitAll();
-        assertThat(List.of(increment.committed, later.committed)).containsExactly(2L, 3L);
-    }
-
-    @Test
-    void afterAHitKeysAreReadOnlyOnceAgain() {
-        ManualExecutor loop = new ManualExecutor();
-        missOnce(loop);
-        AtomicInteger calls = new AtomicInteger();
-        log.underLock = calls::incrementAndGet;
-        submit(Commands.from(loop, Commands.increment(A, 1)));
-        assertThat(calls.get()).as("two reads and a write").isEqualTo(3);
-        log.commitAll();
-        calls.set(0);
-        submit(Commands.from(loop, Commands.increment(A, 1)));
-        assertThat(calls.get()).as("a read and a write").isEqualTo(2);
-    }
-
-    @Test
-    void aKeyThatCannotBeProbedFailsOnlyItsCommand() {
-        ManualExecutor loop = new ManualExecutor();
-        missOnce(loop);
-        StoreException damage = new StoreException(StoreException.Kind.IO, "damaged");
-        log.underLock = () -> {
-            throw damage;
-        };
-        assertThat(submit(Commands.from(loop, Commands.increment(A, 1))).failure)
-                .isEqualTo(damage);
-        log.underLock = () -> {};
-        Answer next = submit(Commands.from(loop, Commands.increment(A, 1)));
-        log.commitAll();
-        assertThat(next.committed).isEqualTo(2);
-    }
-
-    @Test
-    void refusedCommandsStopTheProbes() {
-        ManualExecutor loop = new ManualExecutor();
-        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1, 1 << 20, 1, 1000));
-        missOnce(loop);
-        submit(Commands.put(B, ONE));
-        log.setCold(A, true);
-        AtomicInteger reads = new AtomicInteger();
-        log.underLock = reads::incrementAndGet;
-        for (int i = 0; i < 3; i++) {
-            assertThat(submit(Commands.from(loop, Commands.increment(A, 1))).failure)
-                    .hasMessageContaining("in flight");
-        }
-        assertThat(reads.get()).isEqualTo(1);
-    }
-
-    /** Commits the first write, whose key is not in memory at first. */
-    private void missOnce(ManualExecutor loop) {
-        log.setColdOnce(B);
-        submit(Commands.from(loop, Commands.increment(B, 1)));
-        loop.runAll();
-        log.commitAll();
+        assertThat(increment.committed).isEqualTo(1);
     }
 
     @Test

@@ -5,6 +5,8 @@ import dev.varve.commands.Command;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
+import dev.varve.commands.UserRows;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision;
 import dev.varve.commands.users.UserOutcome;
@@ -13,7 +15,9 @@ import dev.varve.commands.users.Users;
 import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -110,7 +114,10 @@ public final class UserWriter {
                 end(UserOutcome.refused(made.refusal(), made.message()));
             } else {
                 Sender checked = new Sender(sender.user(), table.revision(), sender.secretId());
-                sequencer.accept(Command.changeUsers(made::addTo, checked), this::ended);
+                Set<String> names = change instanceof UserChange.Found
+                        ? Set.copyOf(List.of(change.name(), User.ANONYMOUS))
+                        : Set.of(change.name());
+                sequencer.accept(Command.changeUsers(new UserRows(names, made::addTo), checked), this::ended);
             }
         }
 

@@ -64,7 +64,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateMachine implements Closeable {
 
-    /** The limit for the filters of tables is the maximum heap size divided by this number. */
+    /** The limit for the filters of tables is the memory budget divided by this number. */
     private static final int FILTERS_DIVISOR = 4;
 
     private final StoreDirectory directory;
@@ -93,7 +93,7 @@ public final class StateMachine implements Closeable {
         ManifestState found = directory.manifest().state();
         Environment environment = directory.environment();
         SegmentSet segments = new SegmentSet();
-        this.keys = new KeyCache(options.cacheBytes(), Runtime.getRuntime().maxMemory() / FILTERS_DIVISOR);
+        this.keys = new KeyCache(options.cacheBytes(), environment.heapBytes() / FILTERS_DIVISOR);
         BlockCache cache = keys.blocks();
         Function<TableInfo, TableReader> tables =
                 info -> new TableReader(environment.files(), directory.path(), found.storeId(), info, segments, cache);

@@ -7,15 +7,22 @@ import java.time.temporal.ChronoUnit;
 import java.util.random.RandomGenerator;
 
 /**
- * The outside world of a store: files, clocks and randomness.
+ * The outside world of a store: files, clocks, randomness and memory.
  *
  * @param files the file system of the store
  * @param ticker measures durations
  * @param wallClock the time of day; used only for the creation time of a store, for messages, and when a node starts to
  *     lead cluster time
  * @param random the source of identities, which must differ between stores
+ * @param heapBytes the memory budget: the part of the heap from which the store and its replica derive their limits
  */
-public record Environment(FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random) {
+public record Environment(
+        FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random, long heapBytes) {
+
+    /** Creates the environment of the only store of this process, whose budget is the whole heap. */
+    public Environment(FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random) {
+        this(files, ticker, wallClock, random, Runtime.getRuntime().maxMemory());
+    }
 
     /** Returns the time of day in microseconds since 1970. */
     public long wallMicros() {

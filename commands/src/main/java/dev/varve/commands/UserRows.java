@@ -1,0 +1,13 @@
+package dev.varve.commands;
+
+import dev.varve.storage.format.FrameEncoder;
+import java.util.Set;
+
+/** The rows of a change that leaves all users as they are, except the named ones. */
+public record UserRows(Set<String> names, SystemRows rows) implements SystemRows {
+
+    @Override
+    public FrameEncoder addTo(FrameEncoder frames) {
+        return rows.addTo(frames);
+    }
+}
