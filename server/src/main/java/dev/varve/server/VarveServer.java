@@ -6,7 +6,7 @@ import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
-import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
@@ -174,8 +174,8 @@ public final class VarveServer implements AutoCloseable {
     private static void everySecond(EventLoops loops, ServedStore served, IntConsumer levels) {
         try {
             served.users().known().uses().sweep();
-            if (served.store().revision() > 0) { // A new store gets its level with its first write.
-                levels.accept(served.level());
+            if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
+                levels.accept(served.replica().level());
             }
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);
@@ -196,7 +196,7 @@ public final class VarveServer implements AutoCloseable {
 
     /** The store of this server. */
     public Store store() {
-        return served.store();
+        return served.replica().store();
     }
 
     /** True if nobody can use the server yet: requests need the secret of a user, and there is no user. */
@@ -270,7 +270,7 @@ public final class VarveServer implements AutoCloseable {
             Consumer<String> onWaiting) {
         try {
             if (cluster != null) {
-                return RestartingNode.start(cluster, options.data(), options.store(), environment, reads, onWaiting);
+                return ClusterNode.start(cluster, options.data(), options.store(), environment, reads, onWaiting);
             }
             Store store = Store.open(options.data(), withRetention(options.store()), environment);
             return new StandaloneStore(

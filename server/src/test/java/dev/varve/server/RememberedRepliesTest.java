@@ -16,7 +16,7 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.members.NodeProfile;
-import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.storage.Durability;
@@ -83,7 +83,7 @@ class RememberedRepliesTest {
     /** Returns the replies; none if they are not remembered. */
     private static List<String> submit(ServedStore node, Command command) {
         CompletableFuture<Outcome> ended = new CompletableFuture<>();
-        node.submit(command, Durability.MAJORITY, deadline(node), ended::complete);
+        node.replica().submit(command, Durability.MAJORITY, deadline(node), ended::complete);
         assertThat(ended.join()).isInstanceOf(Outcome.Committed.class);
         return ((Outcome.Committed) ended.join())
                 .results().stream()
@@ -117,15 +117,15 @@ class RememberedRepliesTest {
     @Test
     @Tag("proof")
     void popsThroughAFollowerLoseNoElementWhenTheLeaderStops() throws Exception {
-        Map<String, RestartingNode> nodes = new ConcurrentHashMap<>();
+        Map<String, ClusterNode> nodes = new ConcurrentHashMap<>();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             try {
                 start(nodes, threads);
-                RestartingNode first = Objects.requireNonNull(nodes.get("a"));
+                ClusterNode first = Objects.requireNonNull(nodes.get("a"));
                 HttpCluster.until("the level rises", () -> reachesLevel(first));
                 forward(first, 1, "RPUSH jobs 0 1 2 3 4 5 6 7 8 9");
                 String leader = Objects.requireNonNullElse(first.view().leader(), "a");
-                RestartingNode follower = Objects.requireNonNull(nodes.get(leader.equals("a") ? "b" : "a"));
+                ClusterNode follower = Objects.requireNonNull(nodes.get(leader.equals("a") ? "b" : "a"));
 
                 // The followers get the pops, but the leader stops before it learns that.
                 List<GatedFiles> followers = disks.entrySet().stream()
@@ -152,12 +152,12 @@ class RememberedRepliesTest {
                 assertThat(submit(follower, command("LRANGE jobs 0 -1"))).containsExactly("*1\r\n$1\r\n9\r\n");
             } finally {
                 disks.values().forEach(GatedFiles::openGate);
-                nodes.values().forEach(RestartingNode::close);
+                nodes.values().forEach(ClusterNode::close);
             }
         }
     }
 
-    private void start(Map<String, RestartingNode> nodes, ExecutorService threads) throws Exception {
+    private void start(Map<String, ClusterNode> nodes, ExecutorService threads) throws Exception {
         Map<String, InetSocketAddress> peers = new HashMap<>();
         for (String name : HttpCluster.NODES) {
             peers.put(name, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
@@ -181,8 +181,7 @@ class RememberedRepliesTest {
             Environment environment =
                     disks.computeIfAbsent(name, absent -> new GatedFiles()).environment();
             starting.add(threads.submit(() -> nodes.put(
-                    name,
-                    RestartingNode.start(options, data, StoreOptions.defaults(), environment, threads, why -> {}))));
+                    name, ClusterNode.start(options, data, StoreOptions.defaults(), environment, threads, why -> {}))));
         });
         for (Future<?> node : starting) {
             node.get();
@@ -199,7 +198,7 @@ class RememberedRepliesTest {
 
     private static boolean reachesLevel(ServedStore node) {
         CompletableFuture<Boolean> reached = new CompletableFuture<>();
-        node.requireLevel(ClusterLevel.REDIS, deadline(node), failure -> reached.complete(failure == null));
+        node.replica().requireLevel(ClusterLevel.REDIS, deadline(node), failure -> reached.complete(failure == null));
         return reached.join();
     }
 }

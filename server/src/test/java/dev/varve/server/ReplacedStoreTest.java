@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Outcome;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.RawClient.Answer;
@@ -15,6 +16,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -61,11 +63,8 @@ class ReplacedStoreTest {
 
     /** Serves a store, or the one that has taken its place. */
     private static ServedStore replaceable(ServedStore served, AtomicReference<Store> present) {
-        return (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(),
-                new Class<?>[] {ServedStore.class},
-                (self, method, arguments) ->
-                        method.getName().equals("store") ? present.get() : method.invoke(served, arguments));
+        return proxy((self, method, arguments) ->
+                method.getName().equals("store") ? present.get() : method.invoke(served, arguments));
     }
 
     @ParameterizedTest
@@ -223,37 +222,40 @@ class ReplacedStoreTest {
     }
 
     private static ServedStore overriding(ServedStore served, Calls calls) {
-        return (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(),
-                new Class<?>[] {ServedStore.class},
-                (self, method, arguments) ->
-                        calls.call(method.getName(), arguments) ? null : method.invoke(served, arguments));
+        return proxy((self, method, arguments) ->
+                calls.call(method.getName(), arguments) ? null : method.invoke(served, arguments));
     }
 
     /** @param waiting receives the callbacks that fail the waiting writes and reads */
     @SuppressWarnings("unchecked")
     private static ServedStore withoutLeader(ServedStore served, List<Runnable> waiting) {
         StoreException stopping = new StoreException(StoreException.Kind.CLOSED, "the node is stopping");
-        return (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
-                    switch (method.getName()) {
-                        case "submit" ->
-                            waiting.add(() -> callback(arguments[3]).accept(new Outcome.Failed(stopping)));
-                        case "awaitCurrent" ->
-                            waiting.add(() -> ((Consumer<StoreException>) arguments[2]).accept(stopping));
-                        case "isCurrent" -> {
-                            return false;
-                        }
-                        default -> {
-                            return method.invoke(served, arguments);
-                        }
-                    }
-                    return null;
-                });
+        return proxy((self, method, arguments) -> {
+            switch (method.getName()) {
+                case "submit" -> waiting.add(() -> callback(arguments[3]).accept(new Outcome.Failed(stopping)));
+                case "awaitCurrent" -> waiting.add(() -> ((Consumer<StoreException>) arguments[2]).accept(stopping));
+                case "isCurrent" -> {
+                    return false;
+                }
+                default -> {
+                    return method.invoke(served, arguments);
+                }
+            }
+            return null;
+        });
     }
 
     @SuppressWarnings("unchecked") // The type of the parameter.
     private static Consumer<Outcome> callback(Object argument) {
         return (Consumer<Outcome>) argument;
+    }
+
+    /** Returns a node that is its own replica. */
+    private static ServedStore proxy(InvocationHandler calls) {
+        return (ServedStore) Proxy.newProxyInstance(
+                ServedStore.class.getClassLoader(),
+                new Class<?>[] {ServedStore.class, Replica.class},
+                (self, method, arguments) ->
+                        method.getName().equals("replica") ? self : calls.invoke(self, method, arguments));
     }
 }

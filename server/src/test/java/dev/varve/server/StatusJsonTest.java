@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ClusterView.CertificateView;
 import dev.varve.replication.members.ClusterView.MemberView;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -46,10 +47,11 @@ class StatusJsonTest {
         store = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", reads);
         ServedStore served = (ServedStore) Proxy.newProxyInstance(
                 ServedStore.class.getClassLoader(),
-                new Class<?>[] {ServedStore.class},
+                new Class<?>[] {ServedStore.class, Replica.class},
                 (self, method, arguments) -> results.containsKey(method.getName())
                         ? results.get(method.getName())
                         : method.invoke(store, arguments));
+        results.put("replica", served);
         ServerOptions options = ServerOptions.builder(data).http("127.0.0.1", 0).build();
         ports = new ClientPorts(
                 options,

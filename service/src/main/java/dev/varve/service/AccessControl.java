@@ -156,7 +156,7 @@ public final class AccessControl {
             callback.accept(null);
             return;
         }
-        served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             ServiceException refusal = failure == null ? null : ServiceException.of(failure);
             if (refusal == null) {
                 try {

@@ -71,7 +71,7 @@ final class ItemsRead {
                     head.type(),
                     head.size(),
                     new RevisionToken(reading.store.incarnation(), stored.revision()),
-                    ValueRead.expiresInMillis(reading.served, stored.deadlineMicros()),
+                    ValueRead.expiresInMillis(reading.replica, stored.deadlineMicros()),
                     items,
                     members.hasNext() ? members.position() : null);
             long revision = snapshot.revision();

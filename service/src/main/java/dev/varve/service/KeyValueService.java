@@ -7,6 +7,7 @@ import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.users.Right;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -37,12 +38,12 @@ public final class KeyValueService {
     public KeyValueService(ServedStore served, ReadPool pool) {
         this.served = served;
         this.pool = pool;
-        this.limits = SizeLimits.of(served.store().options());
+        this.limits = SizeLimits.of(served.replica().store().options());
     }
 
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
     public long incarnation() {
-        return served.store().incarnation();
+        return served.replica().store().incarnation();
     }
 
     /** The revision that a token stands for; 0, which no key has, if another incarnation of the store counted it. */
@@ -52,7 +53,7 @@ public final class KeyValueService {
 
     /** The durability that a write gets if it asks for this one: never less. */
     public Durability durability(Durability asked) {
-        return served.durability(asked);
+        return served.replica().durability(asked);
     }
 
     /**
@@ -60,20 +61,20 @@ public final class KeyValueService {
      * when one of its own writes has needed the level.
      */
     public boolean hasRedisLevel() {
-        if (!hasRedisLevel && level(ServedStore::level) >= ClusterLevel.REDIS) {
+        if (!hasRedisLevel && level(Replica::level) >= ClusterLevel.REDIS) {
             hasRedisLevel = true;
         }
         return hasRedisLevel;
     }
 
-    /** See {@link ServedStore#freeLevel}. */
+    /** See {@link Replica#freeLevel}. */
     public int freeLevel() {
-        return level(ServedStore::freeLevel);
+        return level(Replica::freeLevel);
     }
 
-    private int level(ToIntFunction<ServedStore> level) {
+    private int level(ToIntFunction<Replica> level) {
         try {
-            return level.applyAsInt(served);
+            return level.applyAsInt(served.replica());
         } catch (StoreException e) { // The store is being replaced. The next request to it says so.
             return 0;
         }
@@ -103,16 +104,19 @@ public final class KeyValueService {
         }
         byte[] name = terms.idempotencyKey();
         Durability durability = terms.durability();
-        served.submit(
-                name == null ? command : command.named(RequestId.ofClient(name, command)),
-                durability == null ? Durability.MAJORITY : durability,
-                terms.deadlineNanos(),
-                ended -> {
-                    if (!hasRedisLevel && ended instanceof Outcome.Committed && command.level() >= ClusterLevel.REDIS) {
-                        hasRedisLevel = true;
-                    }
-                    tell(caller, !command.operations().isEmpty(), ended, outcome);
-                });
+        served.replica()
+                .submit(
+                        name == null ? command : command.named(RequestId.ofClient(name, command)),
+                        durability == null ? Durability.MAJORITY : durability,
+                        terms.deadlineNanos(),
+                        ended -> {
+                            if (!hasRedisLevel
+                                    && ended instanceof Outcome.Committed
+                                    && command.level() >= ClusterLevel.REDIS) {
+                                hasRedisLevel = true;
+                            }
+                            tell(caller, !command.operations().isEmpty(), ended, outcome);
+                        });
     }
 
     private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
@@ -223,7 +227,7 @@ public final class KeyValueService {
             Caller caller, int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
         read(caller, terms, request, reading -> {
             Executor suspended = request.suspend();
-            served.countApplied(
+            reading.replica.countApplied(
                     reading.store.revision(),
                     wanted,
                     waitUntilNanos,
@@ -238,19 +242,19 @@ public final class KeyValueService {
 
     /** Returns the keys with a deadline as this node has last counted them, or 0. Only the leader counts them. */
     public long keysWithDeadline() {
-        return Math.max(0, served.sequencerStats().expiry().keys());
+        return Math.max(0, served.replica().sequencerStats().expiry().keys());
     }
 
     /** Returns how many expired keys this node has deleted since its start. */
     public long expiredKeys() {
-        return served.sequencerStats().expiry().expired();
+        return served.replica().sequencerStats().expiry().expired();
     }
 
     /** Returns an upper limit of the number of keys; 0 if the caller may not read all of them. */
     public long keysAtMost(Caller caller) {
         try {
             return caller.user().may(Right.Kind.READ, KeyRange.all())
-                    ? served.store().stats().entries()
+                    ? served.replica().store().stats().entries()
                     : 0;
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);

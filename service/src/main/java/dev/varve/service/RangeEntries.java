@@ -193,7 +193,7 @@ public final class RangeEntries implements AutoCloseable {
 
     /** The time until the key of the present entry expires; -1 if it never does. */
     public long expiresInMillis() {
-        return ValueRead.expiresInMillis(reading.served, open().entry().deadlineMicros());
+        return ValueRead.expiresInMillis(reading.replica, open().entry().deadlineMicros());
     }
 
     /** The revision of the state that is read. */

@@ -292,12 +292,12 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public void beforeDisk() {
         needThread();
-        diskSinceNanos = reading.served.nanos();
+        diskSinceNanos = reading.nanos();
     }
 
     @Override
     public void afterDisk() {
-        diskNanos += reading.served.nanos() - diskSinceNanos;
+        diskNanos += reading.nanos() - diskSinceNanos;
     }
 
     @Override
@@ -329,7 +329,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public RandomGenerator random() {
-        random = random == null ? new SplittableRandom(reading.served.nanos()) : random;
+        random = random == null ? new SplittableRandom(reading.nanos()) : random;
         return random;
     }
 
@@ -346,7 +346,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public Times times() {
-        return reading.served.times();
+        return reading.replica.times();
     }
 
     @Override

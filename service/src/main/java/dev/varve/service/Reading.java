@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class Reading {
 
     final Caller caller;
-    final ServedStore served;
+    final Replica replica;
     final Store store;
     final ReadPool pool;
     final ReadTerms terms;
@@ -32,8 +33,8 @@ final class Reading {
     /** @throws StoreException if the node has no store now */
     Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
         this.caller = caller;
-        this.served = served;
-        this.store = served.store();
+        this.replica = served.replica();
+        this.store = replica.store();
         this.pool = pool;
         this.terms = terms;
         this.request = request;
@@ -49,7 +50,7 @@ final class Reading {
         } else if (least != null && least.revision() > store.revision()) {
             request.waitsFor(ReadRequest.Wait.REVISION);
             await(
-                    done -> served.awaitRevision(least.revision(), terms.deadlineNanos(), done),
+                    done -> replica.awaitRevision(least.revision(), terms.deadlineNanos(), done),
                     () -> whenConsistent(then));
         } else {
             whenConsistent(then);
@@ -57,22 +58,22 @@ final class Reading {
     }
 
     private void whenConsistent(Runnable then) {
-        if (served.isCurrent(terms.consistency())) {
-            lag = served.lag();
+        if (replica.isCurrent(terms.consistency())) {
+            lag = replica.lag();
             then.run();
         } else {
-            await(done -> served.awaitCurrent(terms.consistency(), terms.deadlineNanos(), done), then);
+            await(done -> replica.awaitCurrent(terms.consistency(), terms.deadlineNanos(), done), then);
         }
     }
 
     /** Returns whether a key with this deadline, 0 for none, may have expired; see {@link OverdueKeys}. */
     boolean mayBeOverdue(long deadlineMicros) {
-        return deadlineMicros != 0 && served.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
+        return deadlineMicros != 0 && replica.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
     }
 
     /** Returns the latest deadline that may have passed. */
     long latestMicros() {
-        return served.overdue().latestMicros(terms.consistency());
+        return replica.overdue().latestMicros(terms.consistency());
     }
 
     /** Returns whether {@link #whenTimeIsLogged} has gone on. Then a {@link #snapshot} shows what has expired. */
@@ -87,7 +88,7 @@ final class Reading {
 
     /** Goes on once the log has decided those of them that are not after a time. */
     void whenTimeIsLogged(long latestMicros, Runnable then) {
-        OverdueKeys overdue = served.overdue();
+        OverdueKeys overdue = replica.overdue();
         long micros = terms.consistency() == Consistency.STALE
                 ? 0
                 : Math.min(latestMicros, overdue.latestMicros(terms.consistency()));
@@ -97,7 +98,7 @@ final class Reading {
                     caller.tenant(),
                     request,
                     () -> overdue.needsTime(micros)
-                            ? () -> await(done -> served.awaitTime(terms.deadlineNanos(), done), then)
+                            ? () -> await(done -> replica.awaitTime(terms.deadlineNanos(), done), then)
                             : () -> guarded(request, then));
         } else {
             then.run();
@@ -123,12 +124,17 @@ final class Reading {
 
     /** Returns a snapshot without the keys that have expired. */
     Snapshot snapshot() {
-        return served.overdue().snapshot(store, terms.consistency());
+        return replica.overdue().snapshot(store, terms.consistency());
+    }
+
+    /** Returns the time on the ticker. */
+    long nanos() {
+        return store.state().environment().ticker().nanos();
     }
 
     /** Ends a long read whose deadline has passed. */
     void requireTime() {
-        terms.requireTime(served.nanos());
+        terms.requireTime(nanos());
     }
 
     private void await(Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {

@@ -2,7 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.WrongType;
-import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.Replica;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
@@ -92,7 +92,7 @@ final class ValueRead {
         if (!isKnown(indexed)) {
             tellLength(indexed.length(), new KeyVersion(indexed.revision(), indexed.deadlineMicros()), revision);
         } else if (isLive(known, indexed.deadlineMicros())) {
-            reader.unchanged(known, expiresInMillis(reading.served, indexed.deadlineMicros()));
+            reader.unchanged(known, expiresInMillis(reading.replica, indexed.deadlineMicros()));
         }
     }
 
@@ -101,7 +101,7 @@ final class ValueRead {
             reader.length(
                     length,
                     version.revision(),
-                    expiresInMillis(reading.served, version.deadlineMicros()),
+                    expiresInMillis(reading.replica, version.deadlineMicros()),
                     revision,
                     reading.lag);
         }
@@ -117,7 +117,7 @@ final class ValueRead {
             reader.value(
                     entry.value(),
                     entry.revision(),
-                    expiresInMillis(reading.served, lookup.deadlineMicros()),
+                    expiresInMillis(reading.replica, lookup.deadlineMicros()),
                     revision,
                     reading.lag);
         }
@@ -132,7 +132,7 @@ final class ValueRead {
                 deadlineMicros,
                 () -> reading.pool.run(reading.caller.tenant(), reader, () -> {
                     reading.requireTime();
-                    live = reading.served.overdue().revision(store, key, reading.terms.consistency());
+                    live = reading.replica.overdue().revision(store, key, reading.terms.consistency());
                     return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);
                 }));
         return false;
@@ -152,8 +152,8 @@ final class ValueRead {
     }
 
     /** Returns the time until a key expires, on the clock of this node; -1 if its deadline is 0. */
-    static long expiresInMillis(ServedStore served, long deadlineMicros) {
-        return deadlineMicros == 0 ? -1 : Math.max(0, (deadlineMicros - served.timeMicros()) / 1_000);
+    static long expiresInMillis(Replica replica, long deadlineMicros) {
+        return deadlineMicros == 0 ? -1 : Math.max(0, (deadlineMicros - replica.timeMicros()) / 1_000);
     }
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
@@ -212,7 +212,7 @@ final class ValueRead {
             if (e.kind() != StoreException.Kind.CORRUPTION) {
                 throw e;
             }
-            return reading.served.readElsewhere(key, revision, e);
+            return reading.replica.readElsewhere(key, revision, e);
         }
     }
 }

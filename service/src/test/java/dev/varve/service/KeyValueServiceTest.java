@@ -16,6 +16,7 @@ import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.UserStatus;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.users.ServedUsers;
@@ -73,7 +74,9 @@ class KeyValueServiceTest {
         directory = data;
         store = Store.open(data, StoreOptions.defaults());
         served = new StandaloneStore(store, "a", Runnable::run);
-        served.overdue().needsTime(Long.MAX_VALUE - 1); // The first range would wait for this look at the deadlines.
+        served.replica()
+                .overdue()
+                .needsTime(Long.MAX_VALUE - 1); // The first range would wait for this look at the deadlines.
         service = on(served);
     }
 
@@ -444,10 +447,12 @@ class KeyValueServiceTest {
     private ServedStore overriding(Map<String, Function<Object[], Object>> methods) {
         ServedStore whole = served;
         return (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
+                ServedStore.class.getClassLoader(),
+                new Class<?>[] {ServedStore.class, Replica.class},
+                (self, method, arguments) -> {
                     Function<Object[], Object> instead = methods.get(method.getName());
                     if (instead == null) {
-                        return method.invoke(whole, arguments);
+                        return method.getName().equals("replica") ? self : method.invoke(whole, arguments);
                     }
                     Object result = instead.apply(arguments);
                     return method.getReturnType() == void.class ? null : result;

@@ -7,6 +7,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.varve.commands.offences.WholeHeap;
 import dev.varve.server.http.offences.StoreReader;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;
@@ -33,7 +34,7 @@ class ArchitectureTest {
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
             .importPackages("dev.varve");
     private static final JavaClasses OFFENCES =
-            new ClassFileImporter().importPackagesOf(Offences.class, Higher.class, StoreReader.class);
+            new ClassFileImporter().importPackagesOf(Offences.class, Higher.class, StoreReader.class, WholeHeap.class);
 
     static Stream<String> rules() {
         return RULES.keySet().stream();
@@ -87,7 +88,8 @@ class ArchitectureTest {
                 "files",
                 "threads",
                 "randomness",
-                "terminal"
+                "terminal",
+                "heap"
             })
     void aClassThatBreaksTheRuleIsFound(String name) {
         assertThat(rule(name).evaluate(OFFENCES).hasViolation()).as(name).isTrue();

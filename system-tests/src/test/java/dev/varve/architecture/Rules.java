@@ -98,6 +98,7 @@ final class Rules {
         rules.put("randomness", randomness());
         rules.put("terminal", terminal());
         rules.put("unsafe", unsafe());
+        rules.put("heap", heap());
         return rules;
     }
 
@@ -237,6 +238,15 @@ final class Rules {
                 .dependOnClassesThat()
                 .resideInAnyPackage("sun..", "jdk.internal..")
                 .because("the foreign memory API does it, and is checked");
+    }
+
+    private static ArchRule heap() {
+        return noClasses()
+                .that()
+                .resideInAnyPackage(packagesOf("commands"), packagesOf("replication"))
+                .should()
+                .accessTargetWhere(calls("java.lang.Runtime", "maxMemory"))
+                .because("a replica takes its memory from the budget in its Environment, not from the whole heap");
     }
 
     private static ArchRule banned(DescribedPredicate<JavaAccess<?>> access, String reason, String... allowedPackages) {

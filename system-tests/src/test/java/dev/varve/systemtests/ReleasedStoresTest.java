@@ -11,7 +11,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCredentials;
-import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.storage.Durability;
@@ -81,24 +81,24 @@ class ReleasedStoresTest {
             addresses.put(node, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
         }
         for (boolean again : new boolean[] {false, true}) {
-            Map<String, Future<RestartingNode>> nodes = new HashMap<>();
+            Map<String, Future<ClusterNode>> nodes = new HashMap<>();
             for (String node : NODES) {
                 nodes.put(node, threads.submit(() -> start(node, addresses)));
             }
             try {
-                for (Future<RestartingNode> node : nodes.values()) {
+                for (Future<ClusterNode> node : nodes.values()) {
                     check(node.get(), archive, again);
                 }
             } finally {
-                for (Future<RestartingNode> node : nodes.values()) {
+                for (Future<ClusterNode> node : nodes.values()) {
                     node.get().close();
                 }
             }
         }
     }
 
-    private RestartingNode start(String node, Map<String, InetSocketAddress> addresses) throws IOException {
-        return RestartingNode.start(
+    private ClusterNode start(String node, Map<String, InetSocketAddress> addresses) throws IOException {
+        return ClusterNode.start(
                 new ClusterOptions(
                         node,
                         Objects.requireNonNull(addresses.get(node)),
@@ -124,7 +124,7 @@ class ReleasedStoresTest {
      */
     private static void check(ServedStore served, ReleasedArchive archive, boolean again) throws Exception {
         CompletableFuture<@Nullable StoreException> current = new CompletableFuture<>();
-        served.awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime() + PATIENCE_NANOS, current::complete);
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime() + PATIENCE_NANOS, current::complete);
         assertThat(current.get()).isNull();
         for (String[] fields : archive.list("requests", " ")) {
             Command put = new Write()
@@ -134,13 +134,13 @@ class ReleasedStoresTest {
                     .as("revision of %s", fields[0])
                     .isEqualTo(Long.parseLong(fields[3]));
         }
-        archive.checkContents(served.store(), again);
+        archive.checkContents(served.replica().store(), again);
         submit(served, new Write().put(ReleasedArchive.NEW, ReleasedArchive.NEW).command(Sender.ANONYMOUS));
     }
 
     private static long submit(ServedStore served, Command command) throws Exception {
         CompletableFuture<Long> revision = new CompletableFuture<>();
-        served.submit(command, Durability.MAJORITY, System.nanoTime() + PATIENCE_NANOS, answered -> {
+        served.replica().submit(command, Durability.MAJORITY, System.nanoTime() + PATIENCE_NANOS, answered -> {
             switch (answered) {
                 case Outcome.Committed(long committed, var _) -> {
                     revision.complete(committed);

@@ -7,7 +7,6 @@ import dev.varve.commands.RequestId;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Ticker;
@@ -50,10 +49,6 @@ public final class CommandRouter {
      */
     private static final int FORWARDED_MAX = 512;
 
-    /** A forwarded command takes one place for each so many bytes. */
-    private static final long PLACE_BYTES =
-            Math.min(16 << 20, Runtime.getRuntime().maxMemory() / 16) / FORWARDED_MAX;
-
     private static final int RESERVED_PLACES = FORWARDED_MAX / 4;
 
     /** More slots than forwarded commands, because a command with an unknown outcome keeps its slot while it waits. */
@@ -81,6 +76,10 @@ public final class CommandRouter {
     private final Ways ways;
     private final Ticker ticker;
     private final ForwardingSlots slots;
+
+    /** A forwarded command takes one place for each so many bytes. */
+    private final long placeBytes;
+
     private final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
@@ -207,7 +206,7 @@ public final class CommandRouter {
         }
 
         long places() {
-            return Math.clamp(Math.ceilDiv(sizeBytes, PLACE_BYTES), 1, FORWARDED_MAX);
+            return Math.clamp(Math.ceilDiv(sizeBytes, placeBytes), 1, FORWARDED_MAX);
         }
 
         long roomBytes() {
@@ -276,14 +275,16 @@ public final class CommandRouter {
      * Creates a router.
      *
      * @param session see {@link ForwardingSlots}
+     * @param heapBytes the memory budget of the replica
      */
-    public CommandRouter(Ways ways, Ticker ticker, long session) {
+    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes) {
+        this.placeBytes = Math.min(16 << 20, heapBytes / 16) / FORWARDED_MAX;
         this.ways = ways;
         this.ticker = ticker;
         this.slots = new ForwardingSlots(session, SLOTS);
     }
 
-    /** Submits a command; see {@link ServedStore#submit}. */
+    /** Submits a command; see {@link Replica#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         Routed routed = new Routed(command, deadlineNanos, callback);
         if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {

@@ -1,7 +1,6 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
@@ -97,7 +96,7 @@ public final class ReadRounds {
         this.delay = delay;
     }
 
-    /** Waits for a round that begins now or later; see {@link ServedStore#awaitCurrent}. */
+    /** Waits for a round that begins now or later; see {@link Replica#awaitCurrent}. */
     public void await(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         boolean refused;
         lock.lock();

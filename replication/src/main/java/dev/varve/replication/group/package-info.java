@@ -1,5 +1,5 @@
 /**
- * The writes and reads of one Raft group: {@link dev.varve.replication.group.ReplicatedStore}.
+ * The writes and reads of one Raft group: {@link dev.varve.replication.group.GroupRequests}.
  *
  * <p>{@link dev.varve.replication.group.CommandRouter} sends each command to the leader, whose
  * {@link dev.varve.replication.group.LeaderSequencer} decides it. {@link dev.varve.replication.group.RaftProposer}

@@ -32,25 +32,27 @@ public final class ClientQuestions {
     @FunctionalInterface
     public interface Answerer {
 
+        Answerer NONE = question -> CompletableFuture.completedFuture(NO_ANSWER);
+
         /** Returns the answer, which is empty if there is none. */
         CompletionStage<byte[]> answer(byte[] question);
     }
 
     private final RaftTransport transport;
     private final Supplier<List<String>> others;
-    private final PeerStatusTable statuses;
+    private final Supplier<PeerStatusTable> statuses;
     private final Map<String, Semaphore> places = new ConcurrentHashMap<>();
-    private volatile Answerer answerer = question -> CompletableFuture.completedFuture(NO_ANSWER);
 
-    /** Creates the questions of one member. The supplier returns the names of the others. */
-    public ClientQuestions(RaftTransport transport, Supplier<List<String>> others, PeerStatusTable statuses) {
+    /** Starts to answer the questions of other members. {@code others} returns their names. */
+    public ClientQuestions(
+            RaftTransport transport,
+            Supplier<List<String>> others,
+            Supplier<PeerStatusTable> statuses,
+            Answerer answerer) {
         this.transport = transport;
         this.others = others;
         this.statuses = statuses;
-    }
 
-    /** Starts to take questions. They get no answer until there is an answerer. */
-    public void listen() {
         transport.handle(MessageIds.QUESTION, (from, body, reply) -> {
             var _ = answerer.answer(body)
                     .exceptionally(failure -> NO_ANSWER)
@@ -58,10 +60,6 @@ public final class ClientQuestions {
                     .completeOnTimeout(NO_ANSWER, ABANDONED_MILLIS, TimeUnit.MILLISECONDS)
                     .thenAccept(reply::answer);
         });
-    }
-
-    public void answerBy(Answerer own) {
-        answerer = own;
     }
 
     /**
@@ -72,10 +70,10 @@ public final class ClientQuestions {
         Map<String, byte[]> answers = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> calls = new ArrayList<>();
         for (String node : others.get()) {
-            if (!statuses.isReachable(node)) {
+            if (!statuses.get().isReachable(node)) {
                 continue;
             }
-            if (statuses.newestMessage(node).orElse(0) < MessageIds.QUESTION) {
+            if (statuses.get().newestMessage(node).orElse(0) < MessageIds.QUESTION) {
                 answers.put(node, NO_ANSWER);
             } else {
                 CallFuture call = new CallFuture();

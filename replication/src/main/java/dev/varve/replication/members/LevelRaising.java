@@ -5,7 +5,6 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
@@ -73,7 +72,7 @@ public final class LevelRaising {
         transport.handle(MessageIds.LEVEL, this::asked);
     }
 
-    /** See {@link ServedStore#requireLevel}. */
+    /** See {@link Replica#requireLevel}. */
     public void require(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         String leads = leader.get();
         if (wanted <= level.getAsInt()) {

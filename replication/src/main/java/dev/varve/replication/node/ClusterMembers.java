@@ -3,7 +3,6 @@ package dev.varve.replication.node;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ExpiryLevel;
@@ -26,8 +25,6 @@ import dev.varve.replication.members.SyncLatency;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
-import dev.varve.replication.scans.CursorQuestions;
-import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -43,6 +40,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -81,12 +79,10 @@ final class ClusterMembers {
     private final LevelRaising levels;
     private final LeaderTime time;
     private final ExpiryLevel expiryLevel;
-    private final ScanCursors cursors;
-    private final ClientQuestions clients;
+
     private final InitialCatchUp initialCatchUp;
 
-    /** The address of this node's HTTP port; empty until it is known. */
-    private volatile String http = "";
+    private final Supplier<String> http;
 
     /**
      * Creates the view of one member.
@@ -95,6 +91,7 @@ final class ClusterMembers {
      * @param blocking runs tasks that may block
      * @param fetcher brings this node up to date if it needs more than the leader's log has
      * @param users the users of the store, whose rights the leader checks
+     * @param http returns the address of this node's HTTP port; empty until it is known
      */
     ClusterMembers(
             ClusterOptions options,
@@ -105,7 +102,9 @@ final class ClusterMembers {
             Executor blocking,
             ReplicaNode replica,
             StateFetcher fetcher,
-            Users users) {
+            Users users,
+            Supplier<String> http) {
+        this.http = http;
         this.options = options;
         this.store = store;
         this.transport = transport;
@@ -134,11 +133,7 @@ final class ClusterMembers {
                 new LeaderTransfer(replica, store, statuses, known, transport, space, syncs, blocking, ticker);
         this.membership = new Membership(replica, leaderTransfer, this::leader, transport, known, register, users);
         this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
-        CursorQuestions questions = new CursorQuestions(transport, known::members, statuses, ticker);
-        this.cursors = new ScanCursors(store.nodeId(), environment, questions);
-        questions.answer(cursors);
-        this.clients = new ClientQuestions(transport, this::others, statuses);
-        clients.listen();
+
         new SecretQuestions(transport, this::others, statuses).share(users.uses());
         this.levels = new LevelRaising(
                 transport,
@@ -195,13 +190,8 @@ final class ClusterMembers {
         if (node == null) {
             return null;
         }
-        String address = node.equals(options.node()) ? http : statuses.http(node);
+        String address = node.equals(options.node()) ? http.get() : statuses.http(node);
         return address.isEmpty() ? null : node + "=" + address;
-    }
-
-    /** Reports this node's address for clients to the other members. */
-    void advertise(String httpAddress) {
-        http = httpAddress;
     }
 
     /** Returns the other nodes that vote. */
@@ -221,14 +211,12 @@ final class ClusterMembers {
                 .toList();
     }
 
-    /** Returns the way to ask the other members about their clients. */
-    ClientQuestions clients() {
-        return clients;
+    RaftConfiguration configuration() {
+        return known.members();
     }
 
-    /** Returns the positions of unfinished scans. */
-    ScanCursors cursors() {
-        return cursors;
+    PeerStatusTable statuses() {
+        return statuses;
     }
 
     /** Returns the space for log on the disks of the members, which decides whether this node accepts a write. */
@@ -246,7 +234,7 @@ final class ClusterMembers {
         membership.change(change, node, sender, left(deadlineNanos), callback);
     }
 
-    /** Raises the level of the cluster if needed; see {@link ServedStore#requireLevel}. */
+    /** Raises the level of the cluster if needed; see {@link Replica#requireLevel}. */
     void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         levels.require(level, left(deadlineNanos).getAsLong(), callback);
     }
@@ -398,7 +386,7 @@ final class ClusterMembers {
         StateFetcher.Progress progress = fetcher.progress();
         return new PeerStatusTable.PeerStatus(
                 store.nodeId(),
-                http,
+                http.get(),
                 status.role(),
                 status.commitIndex(),
                 status.appliedIndex(),

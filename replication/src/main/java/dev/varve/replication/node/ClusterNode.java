@@ -1,16 +1,7 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
-import dev.varve.commands.SequencerStats;
-import dev.varve.commands.users.Users;
-import dev.varve.replication.group.GroupWaits;
-import dev.varve.replication.group.RaftProposer;
-import dev.varve.replication.group.ReplicatedStore;
-import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
@@ -18,526 +9,418 @@ import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.raft.ReplicaNode;
-import dev.varve.replication.raft.ReplicaOptions;
-import dev.varve.replication.repair.ReplicaDigests;
-import dev.varve.replication.repair.ReplicaRepair;
-import dev.varve.replication.repair.RevisionWaits;
-import dev.varve.replication.repair.SharedSnapshots;
+import dev.varve.replication.scans.CursorQuestions;
 import dev.varve.replication.scans.ScanCursors;
-import dev.varve.replication.transfer.ByteRate;
-import dev.varve.replication.transfer.StateFetcher;
-import dev.varve.replication.transfer.StateSender;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.TransportIdentity;
 import dev.varve.replication.transport.TransportOptions;
 import dev.varve.replication.transport.TransportSecurity;
-import dev.varve.replication.users.ClusterUsers;
 import dev.varve.replication.users.ServedUsers;
-import dev.varve.storage.Durability;
-import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.StoreListener;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.IncomingState;
-import dev.varve.storage.files.ShippedState;
-import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.files.StoreDirectory;
+import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.log.LogState;
+import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node of a cluster, from its start to its end: its store, its port for other nodes, and what keeps its files whole.
- * {@link ReplicatedStore} has the writes and reads that all nodes share, {@link ClusterMembers} the members and who
- * leads. Thread-safe.
+ * A node of a cluster, for the life of its process. It owns the connections to the other nodes, their addresses, and
+ * the positions of scans. When a checkpoint has been fetched, it closes its {@link ReplicatedStore}, installs the
+ * checkpoint, and starts a new replica on the same connections.
+ *
+ * <p>That takes a second or two, during which requests are refused. Cursors and snapshots of the old store fail with
+ * {@link Kind#CLOSED}. No request sees parts of both stores. Thread-safe.
  */
-final class ClusterNode implements ServedStore {
+public final class ClusterNode implements ServedStore {
 
     private static final Logger logger = LoggerFactory.getLogger(ClusterNode.class);
-
-    /** Space in a frame beside the largest write. */
-    private static final int FRAME_MARGIN_BYTES = 8 << 20;
-
-    /** Entries that are not applied or not durable may take this part of the heap, if the heap is small. */
-    private static final int LOG_MEMORY_DIVISOR = 8;
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ClusterOptions options;
-    private final Store store;
-    private final Executor blocking;
-    private final RevisionWaits revisions;
-    private final AppliedQuestions applied;
-    private final ReplicaNode replica;
-    private final StateSender sender;
-    private final StateFetcher fetcher;
-    private final AtomicLong fetchedBytes;
-    private final ClusterMembers members;
-    private final ReplicatedStore replicated;
-    private final CommandLevel commandLevel;
-    private final ClusterUsers users;
-    private final SharedSnapshots snapshots;
-    private final ReplicaRepair repair;
+    private final PeerAddressBook addresses;
+    private final Path data;
+    private final StoreOptions sizes;
+    private final Environment environment;
+    private final Executor coldReads;
+    private final Consumer<String> onWaiting;
+    private final OwnedThread thread;
+    private final AtomicLong fetchedBytes = new AtomicLong();
+
+    /** The checkpoint that should replace the store, or null. */
+    private final AtomicReference<@Nullable IncomingState> fetched = new AtomicReference<>();
+
+    /** Why the store should be rebuilt, or null. */
+    private final AtomicReference<@Nullable String> rebuildReason = new AtomicReference<>();
+
+    @GuardedBy("this")
+    private final List<StoreListener> listeners = new ArrayList<>();
+
+    private volatile String http = "";
+    private volatile ClientQuestions.Answerer answerer = ClientQuestions.Answerer.NONE;
+    private volatile @Nullable Port port;
+    private volatile ReplicatedStore replica;
+
+    /** The connections and their users. A rebuilt node is a new member, and gets a new port. */
+    private record Port(RaftTransport transport, ScanCursors cursors, ClientQuestions clients) {}
 
     private ClusterNode(
             ClusterOptions options,
-            Store store,
+            Path data,
+            StoreOptions sizes,
             Environment environment,
-            RaftTransport transport,
-            PeerAddressBook book,
             Executor coldReads,
-            Consumer<IncomingState> onFetched,
-            ReplicaRepair.Rebuilding rebuilding,
-            AtomicLong fetchedBytes)
+            Consumer<String> onWaiting)
             throws IOException {
         this.options = options;
-        this.store = store;
-        this.blocking = coldReads;
-        this.fetchedBytes = fetchedBytes;
-        this.revisions = new RevisionWaits(store::revision, environment.ticker(), transport::schedule);
-        store.state()
-                .log()
-                .space()
-                .prepareFor(Math.max(
-                        store.options().maxBatchBytes(), store.options().maxValueBytes()));
-        Events events = new Events();
-        this.replica = ReplicaNode.start(
-                new ReplicaOptions(
-                        transport.identity(),
-                        List.of(),
-                        options.electionMillis(),
-                        Math.max(1, options.electionMillis() / 5),
-                        options.logRetentionBytes(),
-                        logMemoryBytes(store.options())),
-                transport,
-                environment,
-                store,
-                events);
-        ByteRate catchUpRate = new ByteRate(environment.ticker(), options.catchUpBytesPerSecond());
-        this.sender =
-                new StateSender(replica, transport, coldReads, environment.ticker(), environment.random(), catchUpRate);
-        this.fetcher = new StateFetcher(
-                replica,
-                transport,
-                environment,
-                store.directory(),
-                2 * store.options().segmentBytes(),
-                fetchedBytes,
-                onFetched);
-        Users known = new Users(store.state(), store.state().log().clock()::micros, coldReads);
-        this.members =
-                new ClusterMembers(options, store, environment, transport, book, coldReads, replica, fetcher, known);
-        this.commandLevel = new CommandLevel(this::requireLevel, store.state()::clusterLevel);
-        this.replicated = new ReplicatedStore(
-                store,
-                replica,
-                transport,
-                environment,
-                options.electionMillis(),
-                members::leader,
-                members.space(),
-                catchUpRate,
-                known,
-                options.profile().decoder(),
-                coldReads);
-        replicated.onRangeDelete(options.profile().observer()::deleted);
-        this.users = new ClusterUsers(
-                replica,
-                known,
-                replicated,
-                transport,
-                members::leader,
-                members::others,
-                revisions::await,
-                environment.ticker());
-        this.applied = new AppliedQuestions(transport, members::others, environment.ticker());
-        this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
-        this.repair =
-                new ReplicaRepair(store, replica, transport, members::otherVoters, rebuilding, environment.ticker());
-        try {
-            events.begin();
-            book.keepFresh(coldReads, transport::schedule);
-            sender.start();
-            members.start(replicated.overdue());
-            snapshots.start();
-            repair.start();
-        } catch (RuntimeException | Error e) { // A retry needs the port and the store.
-            replica.close();
-            throw e;
-        }
-    }
-
-    /** Returns the memory for entries. Those in flight must fit, or Raft would refuse some after accepting others. */
-    private static long logMemoryBytes(StoreOptions limits) {
-        long entry = (long) Math.max(limits.maxBatchBytes(), limits.maxValueBytes()) + FRAME_MARGIN_BYTES;
-        long part = Math.min(64L << 20, Runtime.getRuntime().maxMemory() / LOG_MEMORY_DIVISOR);
-        return Math.max(part, 2 * RaftProposer.ENTRIES_IN_FLIGHT * entry);
-    }
-
-    private static int frameBytes(StoreOptions limits) {
-        return 2 * Math.max(limits.maxBatchBytes(), limits.maxValueBytes()) + FRAME_MARGIN_BYTES;
+        this.addresses = new PeerAddressBook(options.peers(), options.search(environment.random()));
+        this.data = data.toAbsolutePath();
+        this.sizes = sizes;
+        this.environment = environment;
+        this.coldReads = coldReads;
+        this.onWaiting = onWaiting;
+        this.thread = new OwnedThread("varve-node-" + options.node(), this::run);
+        this.replica = open();
     }
 
     /**
      * Starts a node. If its directory is empty, the node founds a cluster or searches for one, however long that takes.
      *
-     * @param addresses the known addresses of the other nodes
-     * @param data the directory of the store
+     * @param environment also has the memory budget, which the node hands to its replica
      * @param coldReads runs reads of the sequencer that may wait for the disk
-     * @param onFetched receives a checkpoint that should replace the store, by {@link IncomingState#install} after this
-     *     node is closed. Called on a thread for which {@link #close} waits
-     * @param rebuilding called when the node fails because of damage; never called during the start
-     * @param fetchedBytes counts the bytes of fetched checkpoints
      * @param onWaiting receives, repeatedly, which nodes this one waits for while it has no store
      * @throws StoreException if the store cannot be opened
      * @throws IOException if the node cannot listen or take part, or if the store belongs to another node
      */
-    static ClusterNode start(
+    @SuppressWarnings("exports") // Environment is exported to the modules that use this package.
+    public static ClusterNode start(
             ClusterOptions options,
-            PeerAddressBook addresses,
             Path data,
             StoreOptions sizes,
             Environment environment,
             Executor coldReads,
-            Consumer<IncomingState> onFetched,
-            ReplicaRepair.Rebuilding rebuilding,
-            AtomicLong fetchedBytes,
             Consumer<String> onWaiting)
             throws IOException {
-        TransportSecurity security = options.credentials().security(environment.random());
-        Store store;
-        try (ClusterDiscovery search = search(options, addresses, environment, () -> false, onWaiting)) {
-            store = Store.member(data, sizes, environment, search);
-        }
-        RaftTransport transport;
+        ClusterNode node = new ClusterNode(options, data, sizes, environment, coldReads, onWaiting);
+        node.thread.start();
+        return node;
+    }
+
+    /** Starts a replica with the store in the directory. Rebuilds a damaged store if the options allow it. */
+    private ReplicatedStore open() throws IOException {
         try {
-            String owner = MessageIds.node(store.nodeId());
-            if (!owner.equals(options.node())) {
-                throw new IOException("the store in " + store.directory() + " is that of node '" + owner + "', not of '"
-                        + options.node() + "': start it with --node-id " + owner + ", or give another --data");
+            return startReplica();
+        } catch (IOException | StoreException e) {
+            if (!options.rebuild() || !isDamage(e)) {
+                throw e;
             }
-            addresses.refresh();
-            StoreOptions limits = store.options();
-            TransportOptions defaults = TransportOptions.defaults();
-            transport = RaftTransport.start(
-                    new TransportIdentity(MessageIds.cluster(store.incarnation()), options.node(), store.nodeId()),
-                    security,
+            renew(String.valueOf(e.getMessage()));
+            return startReplica();
+        }
+    }
+
+    private ReplicatedStore startReplica() throws IOException {
+        try {
+            TransportSecurity security = options.credentials().security(environment.random());
+            Store store;
+            try (ClusterDiscovery search = search(options, () -> false)) {
+                store = Store.member(data, sizes, environment, search);
+            }
+            RaftTransport transport;
+            try {
+                transport = listen(store, security).child();
+            } catch (IOException | RuntimeException | Error e) {
+                store.close();
+                throw e;
+            }
+            return new ReplicatedStore(
+                    options,
+                    store,
+                    transport,
                     addresses,
-                    options.listen(),
-                    new TransportOptions(
-                            Math.max(defaults.maxFrameBytes(), frameBytes(limits)),
-                            defaults.maxCallsInFlight(),
-                            Math.max(defaults.maxPendingBytes(), 2 * frameBytes(limits)),
-                            defaults.maxConnections(),
-                            defaults.connectMillis()),
-                    environment.ticker());
+                    coldReads,
+                    () -> http,
+                    this::fetched,
+                    this::failed,
+                    fetchedBytes);
         } catch (IOException | RuntimeException | Error e) {
-            store.close();
+            closePort(); // A retry may have to search, which needs the port.
             throw e;
         }
-        return new ClusterNode(
-                options, store, environment, transport, addresses, coldReads, onFetched, rebuilding, fetchedBytes);
     }
 
-    /** Creates the search that decides how a store is founded. */
-    static ClusterDiscovery search(
-            ClusterOptions options,
-            PeerAddressBook addresses,
-            Environment environment,
-            BooleanSupplier stopped,
-            Consumer<String> onWaiting)
-            throws IOException {
-        TransportSecurity security = options.credentials().security(environment.random());
-        return new ClusterDiscovery(options, addresses, security, environment.ticker(), stopped, onWaiting);
+    private ClusterDiscovery search(ClusterOptions how, BooleanSupplier stopped) throws IOException {
+        TransportSecurity security = how.credentials().security(environment.random());
+        return new ClusterDiscovery(how, addresses, security, environment.ticker(), stopped, onWaiting);
     }
 
-    /** Receives the events of the Raft group. {@link #begin} handles those that arrive before the node is complete. */
-    private final class Events implements ReplicaNode.Listener {
+    /** Opens the port for the member that a store belongs to, unless it is open. */
+    private RaftTransport listen(Store store, TransportSecurity security) throws IOException {
+        String owner = MessageIds.node(store.nodeId());
+        if (!owner.equals(options.node())) {
+            throw new IOException("the store in " + store.directory() + " is that of node '" + owner + "', not of '"
+                    + options.node() + "': start it with --node-id " + owner + ", or give another --data");
+        }
+        TransportIdentity identity =
+                new TransportIdentity(MessageIds.cluster(store.incarnation()), options.node(), store.nodeId());
+        Port open = port;
+        if (open != null
+                && !open.transport.isClosed()
+                && open.transport.identity().equals(identity)) {
+            return open.transport;
+        }
+        closePort();
+        addresses.refresh();
+        int frameBytes = ReplicatedStore.frameBytes(store.options());
+        TransportOptions defaults = TransportOptions.defaults();
+        RaftTransport transport = RaftTransport.start(
+                identity,
+                security,
+                addresses,
+                options.listen(),
+                new TransportOptions(
+                        Math.max(defaults.maxFrameBytes(), frameBytes),
+                        defaults.maxCallsInFlight(),
+                        Math.max(defaults.maxPendingBytes(), 2 * frameBytes),
+                        defaults.maxConnections(),
+                        defaults.connectMillis()),
+                environment.ticker());
+        addresses.keepFresh(coldReads, transport::schedule);
+        CursorQuestions questions = new CursorQuestions(
+                transport, () -> members().configuration(), () -> members().statuses(), environment.ticker());
+        ScanCursors cursors = new ScanCursors(store.nodeId(), environment, questions);
+        questions.answer(cursors);
+        port = new Port(
+                transport,
+                cursors,
+                new ClientQuestions(
+                        transport,
+                        () -> members().others(),
+                        () -> members().statuses(),
+                        question -> answerer.answer(question)));
+        return transport;
+    }
 
-        private volatile boolean begun;
-        private volatile @Nullable RaftConfiguration configuration;
-        private long term;
+    private void closePort() {
+        Port open = port;
+        if (open != null) {
+            open.transport.close();
+        }
+    }
 
-        /** How often this node has begun to lead, or continued in the same term. */
-        private int begins;
+    /** Called when the node has failed because of damage in the log. */
+    private @Nullable String failed(String why) {
+        return options.rebuild() ? rebuild(why) : "start it with --rebuild";
+    }
 
-        private long electedTerm;
-        private @Nullable String leader;
-        private @Nullable String previousLeader;
+    private static boolean isDamage(Exception failure) {
+        return switch (failure) {
+            case StoreException e ->
+                e.kind() == Kind.CORRUPTION
+                        && !(e.getCause() instanceof CorruptionException damage && damage.isUnreadable());
+            case CorruptionException ignored -> true; // The vote file is damaged.
+            case NoSuchFileException ignored -> true; // The vote file is missing.
+            default -> false;
+        };
+    }
 
-        /** Handles the earlier events. Called once the node is complete. */
-        synchronized void begin() {
-            begun = true;
-            RaftConfiguration heard = configuration;
-            if (heard != null) {
-                members.changed(heard);
+    /** Replaces the store by that of a new member, but only once a node of the cluster has answered. */
+    private void renew(String reason) throws IOException {
+        logger.warn("giving up the store in {}; its node joins as a new member: {}", data, reason);
+        closePort();
+        try (ClusterDiscovery search = search(options.joining(), thread::isStopping)) {
+            // Does not listen: this node belongs to a cluster, and must not tell a founder otherwise.
+            StoreDirectory.renew(environment, data, search::search);
+        }
+    }
+
+    /**
+     * Gives up the store, and fetches all data from the leader as a new member of the cluster. For a store that is too
+     * damaged to be repaired. Returns at once; the work continues in the background.
+     *
+     * @param why the reason, for the log
+     * @return null if the node will be rebuilt; otherwise why it must not be
+     */
+    public @Nullable String rebuild(String why) {
+        String refusal = members().indispensable();
+        if (refusal == null) {
+            rebuildReason.set(why);
+            thread.wake();
+        }
+        return refusal;
+    }
+
+    private void fetched(IncomingState checkpoint) {
+        fetched.set(checkpoint);
+        thread.wake();
+    }
+
+    private void run() {
+        while (!thread.isStopping()) {
+            String why = rebuildReason.getAndSet(null);
+            IncomingState checkpoint = fetched.getAndSet(null);
+            if (why != null) {
+                replica.retire("the node is being rebuilt: " + why);
+                replica.close();
+                fetched.set(null); // The old store may have completed a checkpoint meanwhile.
+                reopen(why);
+            } else if (checkpoint != null) {
+                replica.retire("the node is restarting with a checkpoint of the leader, which takes a moment");
+                replica.close();
+                install(checkpoint);
+                reopen(null);
+            } else {
+                thread.await(Long.MAX_VALUE);
             }
-            if (term != 0) {
-                lead(term);
-            }
-        }
-
-        /** Accepts writes once cluster time is set, if this node still leads then. */
-        private void lead(long newTerm) {
-            if (electedTerm != newTerm) {
-                electedTerm = newTerm;
-                options.profile().observer().elected(newTerm, previousLeader, replica.wasHandedOver(newTerm));
-            }
-            int begin = ++begins;
-            members.leading(newTerm, () -> {
-                synchronized (this) {
-                    if (term == newTerm && begins == begin) {
-                        replicated.leading(newTerm);
-                    }
-                }
-            });
-        }
-
-        @Override
-        public synchronized void leading(long newTerm) {
-            term = newTerm;
-            if (begun) {
-                lead(newTerm);
-            }
-        }
-
-        @Override
-        public synchronized void following() {
-            term = 0;
-            if (begun) {
-                replicated.following();
-            }
-        }
-
-        @Override
-        public synchronized void leader(String node) {
-            previousLeader = leader;
-            leader = node;
-            if (begun) {
-                members.ledBy(node);
-                replicated.ledBy(node);
-            }
-        }
-
-        @Override
-        public synchronized void members(RaftConfiguration now) {
-            logger.info("the members are {}", now);
-            configuration = now;
-            if (begun) {
-                members.changed(now);
-            }
-        }
-
-        @Override
-        public void applied() {
-            revisions.advanced();
-            if (begun && fetcher.mayHaveLeftovers()) {
-                fetcher.removeLeftovers(blocking);
-            }
-        }
-
-        @Override
-        public void behind() {
-            if (begun) {
-                fetcher.behind(null);
-            }
-        }
-
-        @Override
-        public void failed(Throwable cause) {
-            logger.error("node '{}' has failed and must be restarted", options.node(), cause);
         }
     }
 
-    /** Returns whether a checkpoint may replace the store, which is closed; see {@link ShippedState#covers}. */
-    boolean isCoveredBy(ShippedState checkpoint) {
-        LogState end = store.state().log().state();
-        // An empty log does not know the term of the entry before it. That is the term of the last checkpoint.
-        long term = end.lastTerm() != 0
-                ? end.lastTerm()
-                : store.state().lastCheckpoint().appliedTerm();
-        return checkpoint.covers(end.lastIndex(), term);
-    }
-
-    /** Returns why this node's store must not be given up, or null; see {@link ClusterMembers#indispensable}. */
-    @Nullable
-    String indispensable() {
-        return members.indispensable();
-    }
-
-    @Override
-    public Store store() {
-        return store;
-    }
-
-    @Override
-    public void addListener(StoreListener listener) {
-        store.addListener(listener);
-    }
-
-    @Override
-    public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
-        if (commandLevel.isReached(command)) {
-            replicated.submit(command, deadlineNanos, callback);
-        } else {
-            commandLevel.await(
-                    command, deadlineNanos, callback, () -> replicated.submit(command, deadlineNanos, callback));
-        }
-    }
-
-    @Override
-    public Durability durability(Durability asked) {
-        return Durability.MAJORITY;
-    }
-
-    @Override
-    public GroupWaits groupWaits(long fromNanos, long toNanos) {
-        return replicated.waits(fromNanos, toNanos);
-    }
-
-    @Override
-    public SequencerStats sequencerStats() {
-        return replicated.sequencerStats();
-    }
-
-    @Override
-    public OverdueKeys overdue() {
-        return replicated.overdue();
-    }
-
-    @Override
-    public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        replicated.awaitTime(deadlineNanos, callback);
-    }
-
-    @Override
-    public boolean isCurrent(Consistency consistency) {
-        return consistency == Consistency.STALE;
-    }
-
-    @Override
-    public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        replicated.awaitCurrent(consistency, deadlineNanos, callback);
-    }
-
-    @Override
-    public void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        revisions.await(revision, deadlineNanos, callback);
-    }
-
-    @Override
-    public void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
-        applied.count(revision, wanted, deadlineNanos, callback);
-    }
-
-    @Override
-    public Lookup readElsewhere(byte[] key, long leastRevision, StoreException damage) {
+    @SuppressWarnings("CatchingUnchecked") // After any error the node continues with its directory.
+    private void install(IncomingState checkpoint) {
         try {
-            return repair.read(key, leastRevision);
-        } catch (IOException e) {
-            damage.addSuppressed(e);
-            throw damage;
+            replica.install(checkpoint);
+        } catch (IOException | RuntimeException e) {
+            logger.error("cannot replace the store with the checkpoint", e);
         }
     }
 
-    @Override
-    public void compare(Comparing callback) {
-        repair.compare(callback::compared);
+    /**
+     * Starts the next replica. Retries until it starts or the node is closed.
+     *
+     * @param why the reason to give up the store first, or null
+     */
+    @SuppressWarnings("CatchingUnchecked") // No caller could handle the failure of the only node.
+    private void reopen(@Nullable String why) {
+        String reason = why;
+        do {
+            try {
+                if (reason != null) {
+                    renew(reason);
+                    reason = null;
+                }
+                begin(open());
+                return;
+            } catch (IOException | RuntimeException | Error e) { // For example, too little memory or too few threads.
+                replica.retire("the node cannot be started again: " + e.getMessage());
+                logger.error("the node cannot be started again; retrying in a second", e);
+            }
+        } while (thread.pause(RETRY_NANOS));
+    }
+
+    /** Directs requests to a new replica. */
+    private synchronized void begin(ReplicatedStore next) {
+        listeners.forEach(next.store()::addListener);
+        replica = next;
+    }
+
+    private ClusterMembers members() {
+        return replica.members();
+    }
+
+    /** Returns the transport that owns the port. */
+    RaftTransport transport() {
+        return Objects.requireNonNull(port).transport;
+    }
+
+    /** Returns the number of bytes of checkpoints received over the network. */
+    public long fetchedBytes() {
+        return fetchedBytes.get();
     }
 
     @Override
-    public @Nullable ReplicaDigests lastCompared() {
-        return repair.last();
+    public Replica replica() {
+        return replica;
+    }
+
+    @Override
+    public synchronized void addListener(StoreListener listener) {
+        listeners.add(listener);
+        replica.store().addListener(listener);
     }
 
     @Override
     public void change(
             MemberChange change,
-            @Nullable String node,
+            @Nullable String name,
             Sender sender,
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback) {
-        members.change(change, node, sender, deadlineNanos, callback);
-    }
-
-    @Override
-    public void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        members.requireLevel(level, deadlineNanos, callback);
+        replica.change(change, name, sender, deadlineNanos, callback);
     }
 
     @Override
     public void stepAside() {
-        members.stepAside();
+        members().stepAside();
     }
 
     @Override
     public ScanCursors cursors() {
-        return members.cursors();
+        return Objects.requireNonNull(port).cursors;
     }
 
     @Override
     public ServedUsers users() {
-        return users;
-    }
-
-    @Override
-    public long lag() {
-        return members.lag();
-    }
-
-    @Override
-    public void answerBy(ClientQuestions.Answerer answerer) {
-        members.clients().answerBy(answerer);
-    }
-
-    @Override
-    public CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
-        return members.clients().ask(question);
-    }
-
-    @Override
-    public void advertise(String httpAddress) {
-        members.advertise(httpAddress);
+        return replica.users();
     }
 
     @Override
     public @Nullable String leader() {
-        return members.leaderAddress();
+        return members().leaderAddress();
+    }
+
+    @Override
+    public void answerBy(ClientQuestions.Answerer own) {
+        answerer = own;
+    }
+
+    @Override
+    public CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
+        return Objects.requireNonNull(port).clients.ask(question);
+    }
+
+    @Override
+    public void advertise(String httpAddress) {
+        http = httpAddress;
     }
 
     @Override
     public @Nullable String unready() {
-        return members.unready();
+        return replica.unready();
     }
 
     @Override
     public ClusterView view() {
-        return members.view(
-                new ClusterView.CatchUp(fetcher.progress() != null, fetchedBytes.get(), sender.sentBytes()));
+        return replica.view();
     }
 
     @Override
     public void close() {
-        stepAside();
-        replicated.close();
-        revisions.close();
-        members.close();
-        fetcher.close();
-        sender.close();
-        repair.close();
-        snapshots.close();
-        store.state().log().waitNoLonger();
-        replica.close();
+        thread.stop();
+        thread.join();
+        try {
+            replica.close();
+        } finally {
+            closePort();
+        }
     }
 }

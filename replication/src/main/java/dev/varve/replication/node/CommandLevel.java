@@ -21,7 +21,7 @@ final class CommandLevel {
 
     private record Waiting(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {}
 
-    /** Raises the level; see {@link ServedStore#requireLevel}. */
+    /** Raises the level; see {@link Replica#requireLevel}. */
     @FunctionalInterface
     interface Raising {
         void require(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback);

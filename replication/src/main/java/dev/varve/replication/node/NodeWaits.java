@@ -19,13 +19,13 @@ public record NodeWaits(
     public static final NodeWaits NONE = new NodeWaits(Periods.NONE, Periods.NONE, null);
 
     /** Returns the waits between two times of the ticker. Never waits for the disk. */
-    public static NodeWaits of(ServedStore served, long fromNanos, long toNanos) {
+    public static NodeWaits of(Replica replica, long fromNanos, long toNanos) {
         try {
-            StateMachine state = served.store().state();
+            StateMachine state = replica.store().state();
             return new NodeWaits(
                     state.log().diskWaits().during(fromNanos, toNanos),
                     state.pacingWaits().during(fromNanos, toNanos),
-                    served.groupWaits(fromNanos, toNanos));
+                    replica.groupWaits(fromNanos, toNanos));
         } catch (StoreException e) { // The store is being replaced.
             return NONE;
         }

@@ -28,7 +28,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A store without a cluster. This node always leads, and is always current. */
-public final class StandaloneStore implements ServedStore {
+public final class StandaloneStore implements ServedStore, Replica {
 
     private final Store store;
     private final String node;
@@ -68,6 +68,11 @@ public final class StandaloneStore implements ServedStore {
     /** See {@link LocalSequencer#logTime}. */
     void logTime() {
         sequencer.logTime();
+    }
+
+    @Override
+    public Replica replica() {
+        return this;
     }
 
     @Override

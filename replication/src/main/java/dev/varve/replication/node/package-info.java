@@ -2,17 +2,18 @@
  * A store as a server serves it: alone, or as a node of a cluster.
  *
  * {@snippet class=dev.varve.replication.node.ManualExamples region=node :
- * ServedStore served = RestartingNode.start(options, data, sizes, environment, coldReads, why -> {});
- * served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+ * ServedStore served = ClusterNode.start(options, data, sizes, environment, coldReads, why -> {});
+ * Replica replica = served.replica();
+ * replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
  *     if (failure == null) { // The store of this node now has every acknowledged write.
- *         coldReads.execute(() -> use(served.store().get(key)));
+ *         coldReads.execute(() -> use(replica.store().get(key)));
  *     }
  * });
  * }
  *
- * <p>{@link dev.varve.replication.node.ClusterNode} is one node, with its store and its port for other nodes.
- * {@link dev.varve.replication.node.ClusterMembers} is what it knows of the members, and who leads.
- * {@link dev.varve.replication.node.RestartingNode} closes a node and starts it again on another store, in the process.
+ * <p>{@link dev.varve.replication.node.ClusterNode} lasts as long as the process, and owns the port for other nodes.
+ * Its {@link dev.varve.replication.node.ReplicatedStore} is the store with its Raft group, and is replaced when a
+ * checkpoint arrives. {@link dev.varve.replication.node.ClusterMembers} is what that replica knows of the members.
  * {@link dev.varve.replication.node.StandaloneStore} is a store without a cluster.
  *
  * <p>Threads: nothing here blocks, except the start of a node and {@link dev.varve.replication.node.ServedStore#close}.

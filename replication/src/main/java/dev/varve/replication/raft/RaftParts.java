@@ -22,21 +22,21 @@ import java.util.function.Supplier;
  * @param vote its term and vote
  * @param checkpoint returns the checkpoint that is JRaft's last snapshot
  * @param onBehind called when the leader no longer has the entries that this node needs
+ * @param heapBytes the memory budget of the replica
  */
 public record RaftParts(
         RaftTransport transport,
         VarveLogStorage log,
         VoteFile vote,
         Supplier<ReplayStart> checkpoint,
-        Runnable onBehind)
+        Runnable onBehind,
+        long heapBytes)
         implements JRaftServiceFactory, TransportSource {
 
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
         log.onEntry(new MessagesInFlight(
-                options.getMaxReplicatorInflightMsgs(),
-                Runtime.getRuntime().maxMemory(),
-                options::setMaxReplicatorInflightMsgs)::saw);
+                options.getMaxReplicatorInflightMsgs(), heapBytes, options::setMaxReplicatorInflightMsgs)::saw);
         return log;
     }
 

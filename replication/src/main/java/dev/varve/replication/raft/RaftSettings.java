@@ -18,12 +18,6 @@ final class RaftSettings {
      */
     private static final int MAX_BODY_BYTES = 480 << 10;
 
-    /** Largest number of messages with entries in flight to one follower. Each may be in memory three times. */
-    private static final int MAX_MESSAGES_IN_FLIGHT = (int) partOfHeap(32L * MAX_BODY_BYTES, 8, 64);
-
-    /** Bytes of entries that are kept in memory for sending. */
-    static final long RECENT_BYTES = partOfHeap(32, 1 << 20, 16 << 20);
-
     /**
      * A new member gets a vote once it lacks at most this many entries. With JRaft's default of 1,000, a member could
      * vote before it has any data. If its vote is needed for a majority, nothing would be committed until it has caught
@@ -43,9 +37,9 @@ final class RaftSettings {
 
     private RaftSettings() {}
 
-    /** Returns a limit that depends on memory: the largest heap size divided by {@code divisor}, within bounds. */
-    private static long partOfHeap(long divisor, long least, long most) {
-        return Math.clamp(Runtime.getRuntime().maxMemory() / divisor, least, most);
+    /** Returns the bytes of entries that are kept in memory for sending. */
+    static long recentBytes(long heapBytes) {
+        return Math.clamp(heapBytes / 32, 1 << 20, 16 << 20);
     }
 
     /**
@@ -77,7 +71,8 @@ final class RaftSettings {
         raft.setMaxLogsInMemoryBytes(options.logMemoryBytes());
         raft.setMaxAppendBufferSize(MAX_APPEND_BYTES);
         raft.setMaxBodySize(MAX_BODY_BYTES);
-        raft.setMaxReplicatorInflightMsgs(MAX_MESSAGES_IN_FLIGHT);
+        // Each message in flight to a follower may be in memory three times.
+        raft.setMaxReplicatorInflightMsgs(Math.clamp(parts.heapBytes() / (32L * MAX_BODY_BYTES), 8, 64));
         raft.setMaxElectionDelayMs(options.electionSpreadMillis());
         raft.setOpenStatistics(false);
 

@@ -19,7 +19,6 @@ import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
-import dev.varve.replication.transport.NettyRpcServer;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -161,7 +160,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.members = new LogMembers(listener::members);
         this.storage = new VarveLogStorage(
                 state.log(),
-                RaftSettings.RECENT_BYTES,
+                RaftSettings.recentBytes(environment.heapBytes()),
                 members,
                 this::unreadable,
                 truncation -> transport.schedule(truncation, TRUNCATED_MILLIS));
@@ -221,12 +220,13 @@ public final class ReplicaNode implements AutoCloseable {
     }
 
     private void begin() throws IOException {
-        registerProcessors(transport.server());
+        registerProcessors();
         transport.onDisconnect(this::disconnected);
         NodeManager.getInstance().addAddress(self.getEndpoint());
         NodeOptions settings = RaftSettings.of(
                 options,
-                new RaftParts(transport, storage, vote, truncation::checkpoint, listener::behind),
+                new RaftParts(
+                        transport, storage, vote, truncation::checkpoint, listener::behind, environment.heapBytes()),
                 new ReplicaStateMachine(store, storage, members, leader, new Events()),
                 founders());
         if (!node.init(settings)) {
@@ -297,11 +297,10 @@ public final class ReplicaNode implements AutoCloseable {
         var _ = ThreadPoolsFactory.runInThread(options.identity().cluster(), task);
     }
 
-    private void registerProcessors(NettyRpcServer server) {
-        server.registerConnectionClosedEventListener(appends);
-        server.registerProcessor(appends);
-        server.registerProcessor(new RequestVoteRequestProcessor(votes));
-        server.registerProcessor(new TimeoutNowRequestProcessor(votes) {
+    private void registerProcessors() {
+        transport.handle(appends);
+        transport.handle(new RequestVoteRequestProcessor(votes));
+        transport.handle(new TimeoutNowRequestProcessor(votes) {
             @Override
             public Message processRequest0(
                     RaftServerService service, TimeoutNowRequest request, RpcRequestClosure done) {
@@ -309,9 +308,9 @@ public final class ReplicaNode implements AutoCloseable {
                 return super.processRequest0(service, request, done);
             }
         });
-        server.registerProcessor(new ReadIndexRequestProcessor(null));
-        server.registerProcessor(new InstallSnapshotRequestProcessor(null));
-        server.registerProcessor(new PingRequestProcessor(Runnable::run));
+        transport.handle(new ReadIndexRequestProcessor(null));
+        transport.handle(new InstallSnapshotRequestProcessor(null));
+        transport.handle(new PingRequestProcessor(Runnable::run));
     }
 
     /** Returns whether the leader of the term before this one asked this node to take over. */

@@ -1,7 +1,7 @@
 package dev.varve.replication.repair;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Entry;
@@ -85,7 +85,7 @@ public final class ReplicaRepair {
         void compared(@Nullable ReplicaDigests digests, @Nullable StoreException failure);
     }
 
-    /** Discards the store and fetches all data again; see {@link RestartingNode#rebuild}. */
+    /** Discards the store and fetches all data again; see {@link ClusterNode#rebuild}. */
     public interface Rebuilding {
 
         /** Starts the rebuild and returns null, or returns why this is not possible. */

@@ -26,11 +26,14 @@ public final class CursorQuestions implements ScanCursors.Others {
 
     private final RaftTransport transport;
     private final Supplier<RaftConfiguration> members;
-    private final PeerStatusTable statuses;
+    private final Supplier<PeerStatusTable> statuses;
     private final Ticker ticker;
 
     public CursorQuestions(
-            RaftTransport transport, Supplier<RaftConfiguration> members, PeerStatusTable statuses, Ticker ticker) {
+            RaftTransport transport,
+            Supplier<RaftConfiguration> members,
+            Supplier<PeerStatusTable> statuses,
+            Ticker ticker) {
         this.transport = transport;
         this.members = members;
         this.statuses = statuses;
@@ -75,7 +78,7 @@ public final class CursorQuestions implements ScanCursors.Others {
     }
 
     private void ask(String node, byte[] question, long deadlineNanos, Consumer<byte @Nullable []> callback) {
-        OptionalInt newest = statuses.newestMessage(node);
+        OptionalInt newest = statuses.get().newestMessage(node);
         long leftMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos());
         if (leftMillis <= 0) {
             callback.accept(null);

@@ -36,9 +36,6 @@ public final class NettyRpcClient implements RpcClient {
 
     private static final Logger logger = LoggerFactory.getLogger(NettyRpcClient.class);
 
-    /** A few messages of this size would fill the heap. */
-    private static final long LARGE_BYTES = Runtime.getRuntime().maxMemory() / 32;
-
     private final CopyOnWriteArrayList<ReplicatorGroup> listeners = new CopyOnWriteArrayList<>();
 
     /** The newest endpoint that JRaft used for each peer, by name. */
@@ -52,7 +49,7 @@ public final class NettyRpcClient implements RpcClient {
     /** Sets the transport for all calls. Must be called once, before any other method. */
     void use(RaftTransport newTransport) {
         transport = newTransport;
-        newTransport.onConnect(this::connected);
+        newTransport.connectListeners.add(this::connected);
     }
 
     @Override
@@ -97,14 +94,14 @@ public final class NettyRpcClient implements RpcClient {
      * it.
      */
     private void connected(String peer) {
-        RaftTransport network = transport();
+        Network network = transport().network;
         Endpoint endpoint = endpoints.get(peer);
         if (endpoint == null || stopped) {
             return;
         }
         for (ReplicatorGroup group : listeners) {
             try {
-                network.workers().execute(() -> group.checkReplicator(new PeerId(endpoint, 0), true));
+                network.workers.execute(() -> group.checkReplicator(new PeerId(endpoint, 0), true));
             } catch (RejectedExecutionException e) {
                 logger.warn("cannot notify Raft that {} is connected: the node is overloaded or stopping", peer);
             }
@@ -121,13 +118,13 @@ public final class NettyRpcClient implements RpcClient {
 
     private PeerLink link(Endpoint endpoint) {
         endpoints.put(endpoint.getIp(), endpoint);
-        return transport().link(endpoint.getIp());
+        return transport().network.link(endpoint.getIp());
     }
 
     @Override
     public Object invokeSync(Endpoint endpoint, Object request, @Nullable InvokeContext context, long timeoutMillis)
             throws InterruptedException, RemotingException {
-        if (transport().loop().inEventLoop()) {
+        if (transport().network.loop.inEventLoop()) {
             throw new IllegalStateException(
                     "a blocking call must not run on the event loop, which receives the answer");
         }
@@ -178,30 +175,31 @@ public final class NettyRpcClient implements RpcClient {
         if (stopped) {
             throw new RemotingException("the client is stopped");
         }
-        RaftTransport network = transport();
+        RaftTransport sender = transport();
         Message message = (Message) request;
         ByteBuf frame = FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT,
                 MessageKind.REQUEST,
-                network.nextCall(),
+                sender.network.nextCall(),
                 MessageNumbers.of(message),
                 message);
         endpoints.put(endpoint.getIp(), endpoint);
-        if (frame.readableBytes() < LARGE_BYTES) {
-            network.send(
+        RaftTransport.LargeMessages large = sender.largeMessages;
+        if (frame.readableBytes() < large.bytesMin()) {
+            sender.send(
                     endpoint.getIp(),
                     frame,
                     timeoutMillis,
-                    isHeartbeat(message) ? new InOrder(callback, network.heartbeatWorker()) : callback);
+                    isHeartbeat(message) ? new InOrder(callback, sender.network.heartbeatWorker) : callback);
             return;
         }
-        LongConsumer counter = network.largeMessages();
+        LongConsumer counter = large.counter();
         int bytes = frame.readableBytes();
         counter.accept(bytes);
         try {
-            network.send(endpoint.getIp(), frame, timeoutMillis, new Counted(callback, counter, bytes));
+            sender.send(endpoint.getIp(), frame, timeoutMillis, new Counted(callback, counter, bytes));
         } catch (RemotingException | RuntimeException e) {
-            network.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
+            sender.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
             throw e;
         }
     }

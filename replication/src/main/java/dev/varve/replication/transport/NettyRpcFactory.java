@@ -36,7 +36,7 @@ public final class NettyRpcFactory implements RaftRpcFactory {
     /**
      * Not supported, because a node's server belongs to its transport.
      *
-     * @see RaftTransport#server
+     * @see RaftTransport#start
      */
     @Override
     public RpcServer createRpcServer(Endpoint endpoint, @Nullable ConfigHelper<RpcServer> helper) {

@@ -1,7 +1,5 @@
 package dev.varve.replication.transport;
 
-import com.alipay.sofa.jraft.rpc.RpcProcessor;
-import com.alipay.sofa.jraft.rpc.RpcServer;
 import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -19,8 +17,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -28,24 +24,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Accepts calls from other nodes and passes them to JRaft's processors. It is bound when its transport starts and
- * closed with it. {@link #init} and {@link #shutdown} exist only for JRaft's interface. Thread-safe.
- */
-public final class NettyRpcServer implements RpcServer {
+/** Accepts the connections of other nodes. It is bound when its network starts, and closed with it. Thread-safe. */
+final class NettyRpcServer {
 
     private static final Logger logger = LoggerFactory.getLogger(NettyRpcServer.class);
 
     private static final long LOG_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final RaftTransport transport;
+    private final Network network;
     private final InetSocketAddress listen;
 
     /** One limit for all callers, because a caller is unknown until it has met the limit. */
     private final ConnectLimit connectLimit;
 
-    private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
-    private final List<ConnectionClosedEventListener> closedListeners = new CopyOnWriteArrayList<>();
     private volatile @Nullable Channel channel;
 
     /** All connections, oldest first. This field and the next one are confined to the event loop. */
@@ -68,15 +59,20 @@ public final class NettyRpcServer implements RpcServer {
 
     private long loggedNanos;
 
-    NettyRpcServer(RaftTransport transport, InetSocketAddress listen) {
-        this.transport = transport;
+    NettyRpcServer(Network network, InetSocketAddress listen) {
+        this.network = network;
         this.listen = listen;
-        this.connectLimit = new ConnectLimit(transport.options().connectMillis(), transport.ticker());
+        this.connectLimit = new ConnectLimit(network.options.connectMillis(), network.ticker);
+    }
+
+    /** Returns the open connections of nodes that have identified themselves. Call it on the event loop. */
+    Set<ServerConnection> identified() {
+        return Set.copyOf(bySource.values());
     }
 
     void bind() throws IOException {
         ChannelFuture bound = new ServerBootstrap()
-                .group(transport.loops())
+                .group(network.loop)
                 .channel(NioServerSocketChannel.class)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .childOption(ChannelOption.TCP_NODELAY, true)
@@ -84,8 +80,7 @@ public final class NettyRpcServer implements RpcServer {
                 .childOption(
                         ChannelOption.WRITE_BUFFER_WATER_MARK,
                         new WriteBufferWaterMark(
-                                transport.options().maxPendingBytes() / 2,
-                                transport.options().maxPendingBytes()))
+                                network.options.maxPendingBytes() / 2, network.options.maxPendingBytes()))
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel accepted) {
@@ -102,7 +97,7 @@ public final class NettyRpcServer implements RpcServer {
     }
 
     private void accept(SocketChannel accepted) {
-        int limit = transport.options().maxConnections();
+        int limit = network.options.maxConnections();
         if (connections.size() >= limit) { // Unauthenticated connections must not keep members out.
             connections.stream()
                     .filter(ServerConnection::isStranger)
@@ -117,27 +112,22 @@ public final class NettyRpcServer implements RpcServer {
             var _ = accepted.close();
             return;
         }
-        TlsCredentials tls = transport.security().tls();
+        TlsCredentials tls = network.security.tls();
         if (tls != null) {
             accepted.pipeline().addLast(tls.handler(accepted.alloc(), false));
         }
-        FrameDecoder decoder = new FrameDecoder(transport.options().maxFrameBytes());
+        FrameDecoder decoder = new FrameDecoder(network.options.maxFrameBytes());
         ServerConnection connection = new ServerConnection(this, accepted, decoder);
         connections.add(connection);
         accepted.pipeline().addLast(decoder, connection);
     }
 
-    RaftTransport transport() {
-        return transport;
+    Network network() {
+        return network;
     }
 
     ConnectLimit limit() {
         return connectLimit;
-    }
-
-    @Nullable
-    RpcProcessor<?> processor(Class<?> message) {
-        return processors.get(message.getName());
     }
 
     /** Admits an authenticated peer. Its connection may be used once its earlier connections have ended. */
@@ -165,7 +155,7 @@ public final class NettyRpcServer implements RpcServer {
     /** A caller tries again several times a second, so the same reason is logged at most every ten seconds. */
     private void log(Level level, String action, Channel connection, String words) {
         String host = String.valueOf(connection.remoteAddress()).replaceFirst(":[0-9]+$", "");
-        long now = transport.ticker().nanos();
+        long now = network.ticker.nanos();
         boolean repeated = words.equals(loggedRefusal) && now - loggedNanos < LOG_AGAIN_NANOS;
         if (!repeated) {
             loggedRefusal = words;
@@ -176,7 +166,7 @@ public final class NettyRpcServer implements RpcServer {
 
     private void later(Runnable task) {
         try {
-            transport.loop().execute(task);
+            network.loop.execute(task);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport and all its connections are closed", e);
         }
@@ -189,7 +179,9 @@ public final class NettyRpcServer implements RpcServer {
 
     /** Notifies JRaft that a connection has ended. Called once for each, on a thread of the connection. */
     void tellListeners(ServerConnection connection, String remoteAddress) {
-        for (ConnectionClosedEventListener listener : closedListeners) {
+        for (ConnectionClosedEventListener listener : network.transports.stream()
+                .flatMap(each -> each.closedListeners.stream())
+                .toList()) {
             try {
                 listener.onClosed(remoteAddress, connection);
             } catch (RuntimeException e) {
@@ -212,45 +204,27 @@ public final class NettyRpcServer implements RpcServer {
     }
 
     /** Closes the port and all connections. Blocks until they are closed. */
-    void closeConnections() {
+    void close() {
         Channel bound = channel;
         if (bound != null) {
             bound.close().awaitUninterruptibly();
         }
-        transport
-                .loop()
+        network.loop
                 .submit(() -> List.copyOf(connections).forEach(ServerConnection::end))
                 .awaitUninterruptibly();
     }
 
-    @Override
-    public void registerConnectionClosedEventListener(ConnectionClosedEventListener listener) {
-        closedListeners.add(listener);
-    }
-
-    @Override
-    public void registerProcessor(RpcProcessor<?> processor) {
-        processors.put(processor.interest(), processor);
-    }
-
-    @Override
-    public int boundPort() {
-        return address().getPort();
-    }
-
-    @Override
-    public boolean isStarted() {
-        Channel bound = channel;
-        return bound != null && bound.isActive();
-    }
-
-    @Override
-    public boolean init(@Nullable Void nothing) {
-        return isStarted();
-    }
-
-    @Override
-    public void shutdown() {
-        closeConnections();
+    /**
+     * Fails the unanswered calls of a closed transport. They would count against the limits of their connections for
+     * ever. Waits for the event loop, so no delayed task of that transport runs there afterwards.
+     */
+    void failCallsOf(RaftTransport closed) {
+        try {
+            network.loop
+                    .submit(() -> connections.forEach(each -> each.failCallsOf(closed)))
+                    .awaitUninterruptibly();
+        } catch (RejectedExecutionException e) {
+            logger.debug("the network and all its connections are closed", e);
+        }
     }
 }

@@ -53,7 +53,7 @@ final class PeerLink {
      */
     private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private final RaftTransport transport;
+    private final Network network;
     private final EventLoop loop;
     private final String peer;
     private final ConnectLimit limit;
@@ -96,12 +96,12 @@ final class PeerLink {
     /** When the current connection last received something. */
     private long heardNanos;
 
-    PeerLink(RaftTransport transport, String peer) {
-        this.transport = transport;
-        this.loop = transport.loop();
+    PeerLink(Network network, String peer) {
+        this.network = network;
+        this.loop = network.loop;
         this.peer = peer;
-        this.limit = new ConnectLimit(transport.options().connectMillis(), transport.ticker());
-        this.retryNanos = transport.ticker().nanos();
+        this.limit = new ConnectLimit(network.options.connectMillis(), network.ticker);
+        this.retryNanos = network.ticker.nanos();
     }
 
     /** Returns whether a message can be sent now. May be called from any thread. */
@@ -112,7 +112,7 @@ final class PeerLink {
 
     /** Reserves room for a call. May be called from any thread. */
     void reserve() throws NotSentException {
-        int most = transport.options().maxCallsInFlight();
+        int most = network.options.maxCallsInFlight();
         if (reserved.incrementAndGet() > most) {
             release();
             throw new NotSentException(
@@ -207,17 +207,17 @@ final class PeerLink {
         if (connecting || live != null) {
             return true;
         }
-        if (closed || transport.ticker().nanos() - retryNanos < 0) {
+        if (closed || network.ticker.nanos() - retryNanos < 0) {
             return false;
         }
-        InetSocketAddress address = transport.addresses().resolve(peer);
+        InetSocketAddress address = network.addresses.resolve(peer);
         if (address == null) {
             lastFailure = "its address is unknown";
-            retryNanos = transport.ticker().nanos() + RETRY_NANOS;
+            retryNanos = network.ticker.nanos() + RETRY_NANOS;
             return false;
         }
         connecting = true;
-        attemptNanos = transport.ticker().nanos();
+        attemptNanos = network.ticker.nanos();
         attemptAddress = address;
         int tcpMillis = limit.tcpMillis();
         ChannelFuture attempt = bootstrap(tcpMillis).connect(address);
@@ -243,7 +243,7 @@ final class PeerLink {
     }
 
     private Bootstrap bootstrap(int tcpMillis) {
-        int pending = transport.options().maxPendingBytes();
+        int pending = network.options.maxPendingBytes();
         return new Bootstrap()
                 .group(loop)
                 .channel(NioSocketChannel.class)
@@ -254,12 +254,11 @@ final class PeerLink {
                 .handler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
-                        TlsCredentials tls = transport.security().tls();
+                        TlsCredentials tls = network.security.tls();
                         if (tls != null) {
                             channel.pipeline().addLast(tls.handler(channel.alloc(), true));
                         }
-                        FrameDecoder decoder =
-                                new FrameDecoder(transport.options().maxFrameBytes());
+                        FrameDecoder decoder = new FrameDecoder(network.options.maxFrameBytes());
                         channel.pipeline().addLast(decoder, new Handler(decoder));
                     }
                 });
@@ -273,14 +272,14 @@ final class PeerLink {
 
         Handler(FrameDecoder decoder) {
             this.decoder = decoder;
-            TransportIdentity self = transport.identity();
+            TransportIdentity self = network.identity;
             this.greeting = new CallerGreeting(
-                    new Hello(self.cluster(), self.node(), peer).ofMember(self.member()), transport.security());
+                    new Hello(self.cluster(), self.node(), peer).ofMember(self.member()), network.security);
         }
 
         @Override
         public void channelActive(ChannelHandlerContext context) {
-            if (transport.security().tls() == null) {
+            if (network.security.tls() == null) {
                 begin(context);
             }
         }
@@ -310,7 +309,7 @@ final class PeerLink {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) {
-            heardNanos = transport.ticker().nanos();
+            heardNanos = network.ticker.nanos();
             if (greeting.answer() == null) {
                 greet(context, frame);
                 return;
@@ -353,7 +352,7 @@ final class PeerLink {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            String words = TlsCredentials.words(cause, transport.security().tls());
+            String words = TlsCredentials.words(cause, network.security.tls());
             boolean hungUp = greeting.answer() == null && TlsCredentials.isHangUp(cause);
             end(context, hungUp ? limit.whyClosed(attemptNanos, words) : words);
         }
@@ -370,7 +369,7 @@ final class PeerLink {
         loggedFailures.clear();
         logger.info("connected to {} at {}", peer, channel.remoteAddress());
         List.copyOf(calls.values()).forEach(call -> write(channel, call));
-        transport.connected(peer);
+        network.transports.forEach(each -> each.connectListeners.forEach(listener -> listener.accept(peer)));
     }
 
     private void answered(Frame frame) {
@@ -422,12 +421,11 @@ final class PeerLink {
         }
         InetSocketAddress tried = attemptAddress;
         if (connecting && tried != null) {
-            transport.addresses().unreachable(peer, tried);
+            network.addresses.unreachable(peer, tried);
             limit.failed(attemptNanos);
-            long now = transport.ticker().nanos();
+            long now = network.ticker.nanos();
             retryNanos = now + RETRY_NANOS;
-            if (now - attemptNanos
-                    >= TimeUnit.MILLISECONDS.toNanos(transport.options().connectMillis()) / 2) {
+            if (now - attemptNanos >= TimeUnit.MILLISECONDS.toNanos(network.options.connectMillis()) / 2) {
                 silent = tried;
             } else if (tried.equals(silent)) {
                 silent = null;
@@ -448,7 +446,7 @@ final class PeerLink {
     }
 
     private void sweep() {
-        long now = transport.ticker().nanos();
+        long now = network.ticker.nanos();
         List<Call> late = new ArrayList<>();
         for (Iterator<Call> each = calls.values().iterator(); each.hasNext(); ) {
             Call call = each.next();

@@ -1,18 +1,11 @@
 package dev.varve.replication.transport;
 
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
+import com.alipay.sofa.jraft.rpc.RpcProcessor;
+import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
 import dev.varve.storage.io.Ticker;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
-import io.netty.channel.EventLoop;
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.util.concurrent.DefaultEventExecutorGroup;
-import io.netty.util.concurrent.DefaultThreadFactory;
-import io.netty.util.concurrent.EventExecutor;
-import io.netty.util.concurrent.EventExecutorGroup;
-import io.netty.util.concurrent.RejectedExecutionHandlers;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -22,7 +15,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -31,64 +23,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The network of one node: its event loop, its workers, one link to each peer, and the server that other nodes call.
- * JRaft's messages and our own calls share the links.
+ * Calls other nodes, handles their calls, and runs delayed tasks. JRaft's messages and our own calls share the links.
  *
- * <p>One event loop carries all connections, so all their events have one order: a peer that reconnects is never seen
- * before its old connection is gone. The event loop only moves bytes. One core can carry more than Raft needs.
- *
- * <p>Thread-safe.
+ * <p>The transport that {@link #start} returns owns the port and the connections. A replica gets a {@link #child}, so
+ * that its handlers and tasks end with it while the connections stay open. Thread-safe.
  */
 public final class RaftTransport implements AutoCloseable {
 
-    private static final int WORKERS = 4;
-    private static final int WORKER_QUEUE = 4096;
-    private static final long CLOSE_MILLIS = 2000;
-
     private static final Logger logger = LoggerFactory.getLogger(RaftTransport.class);
 
-    private final TransportIdentity identity;
-    private final PeerAddresses addresses;
-    private final TransportSecurity security;
-    private final TransportOptions options;
-    private final Ticker ticker;
-    private final EventLoopGroup loops;
-    private final EventLoop loop;
-    private final EventExecutorGroup workers;
-    private final EventExecutor heartbeatWorker;
-    private final NettyRpcServer server;
-    private final Map<String, PeerLink> links = new ConcurrentHashMap<>();
-    private final List<Consumer<String>> connectListeners = new CopyOnWriteArrayList<>();
-    private final List<Consumer<String>> disconnectListeners = new CopyOnWriteArrayList<>();
-    private volatile LongConsumer largeMessages = bytes -> {};
-    private final Map<Integer, CallHandler> handlers = new ConcurrentHashMap<>();
-    private final AtomicLong nextCall = new AtomicLong(1);
+    final Network network;
+    final Map<Integer, CallHandler> handlers = new ConcurrentHashMap<>();
+
+    /** By the name of the class of their requests. */
+    final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
+
+    final List<Consumer<String>> connectListeners = new CopyOnWriteArrayList<>();
+    final List<Consumer<String>> disconnectListeners = new CopyOnWriteArrayList<>();
+    final List<ConnectionClosedEventListener> closedListeners = new CopyOnWriteArrayList<>();
+    volatile LargeMessages largeMessages = new LargeMessages(Long.MAX_VALUE, bytes -> {});
+    private final boolean ownsNetwork;
     private final AtomicBoolean closed = new AtomicBoolean();
 
-    private RaftTransport(
-            TransportIdentity identity,
-            TransportSecurity security,
-            PeerAddresses addresses,
-            InetSocketAddress listen,
-            TransportOptions options,
-            Ticker ticker) {
-        this.identity = identity;
-        this.security = security;
-        this.addresses = addresses;
-        this.options = options;
-        this.ticker = ticker;
-        this.loops = new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory("varve-raft-io-" + identity.node(), true), NioIoHandler.newFactory());
-        this.loop = loops.next();
-        this.workers = new DefaultEventExecutorGroup(
-                WORKERS,
-                new DefaultThreadFactory("varve-raft-worker-" + identity.node(), true),
-                WORKER_QUEUE,
-                RejectedExecutionHandlers.reject());
-        // Start the threads now, because a thread inherits the CPU priority of the thread that starts it.
-        workers.forEach(each -> each.execute(() -> {}));
-        this.heartbeatWorker = workers.next();
-        this.server = new NettyRpcServer(this, listen);
+    /** See {@link #onLargeMessage}. */
+    record LargeMessages(long bytesMin, LongConsumer counter) {}
+
+    private RaftTransport(Network network, boolean ownsNetwork) {
+        this.network = network;
+        this.ownsNetwork = ownsNetwork;
+        network.transports.add(this);
     }
 
     /**
@@ -108,9 +71,10 @@ public final class RaftTransport implements AutoCloseable {
             TransportOptions options,
             Ticker ticker)
             throws IOException {
-        RaftTransport transport = new RaftTransport(identity, security, addresses, listen, options, ticker);
+        RaftTransport transport =
+                new RaftTransport(new Network(identity, security, addresses, listen, options, ticker), true);
         try {
-            transport.server.bind();
+            transport.network.server.bind();
         } catch (IOException | RuntimeException e) {
             transport.close();
             throw e;
@@ -118,23 +82,27 @@ public final class RaftTransport implements AutoCloseable {
         return transport;
     }
 
-    /** Returns the address on which this node listens. */
-    public InetSocketAddress address() {
-        return server.address();
+    /** Returns a transport on the same connections that can be closed alone. */
+    public RaftTransport child() {
+        return new RaftTransport(network, false);
     }
 
-    /** Returns the server that other nodes call. Register all processors before the peers learn the address. */
-    public NettyRpcServer server() {
-        return server;
+    public boolean isClosed() {
+        return closed.get();
+    }
+
+    /** Returns the address on which this node listens. */
+    public InetSocketAddress address() {
+        return network.server.address();
     }
 
     /** Returns the identity of this node. */
     public TransportIdentity identity() {
-        return identity;
+        return network.identity;
     }
 
     /**
-     * Registers the handler for calls with a message number. Do this before the peers learn the address.
+     * Registers the handler for calls with a message number. Calls without a handler fail.
      *
      * @param number {@value MessageNumbers#FIRST_OWN} or above
      */
@@ -142,9 +110,12 @@ public final class RaftTransport implements AutoCloseable {
         handlers.put(number, handler);
     }
 
-    /** Returns the handler for calls with a message number, or null. */
-    public @Nullable CallHandler handler(int number) {
-        return handlers.get(number);
+    /** Registers one of JRaft's processors, and tells it of closed connections if it listens for them. */
+    public void handle(RpcProcessor<?> processor) {
+        if (processor instanceof ConnectionClosedEventListener listener) {
+            closedListeners.add(listener);
+        }
+        processors.put(processor.interest(), processor);
     }
 
     /**
@@ -154,8 +125,8 @@ public final class RaftTransport implements AutoCloseable {
      * @param callback called once, usually on a thread of the transport
      */
     public void call(String peer, int number, byte[] body, long timeoutMillis, CallCallback callback) {
-        ByteBuf frame =
-                FrameFormat.encode(UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, nextCall(), number, body);
+        ByteBuf frame = FrameFormat.encode(
+                UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), number, body);
         try {
             send(peer, frame, timeoutMillis, new InvokeCallback() {
                 @Override
@@ -172,33 +143,32 @@ public final class RaftTransport implements AutoCloseable {
         } catch (NotSentException e) {
             String words = String.valueOf(e.getMessage());
             try {
-                workers.execute(() -> callback.failed(true, words));
+                network.workers.execute(() -> callback.failed(true, words));
             } catch (RejectedExecutionException stopped) {
                 callback.failed(true, words);
             }
         }
     }
 
-    /** Sends a request. Its number must come from {@link #nextCall}. */
+    /** Sends a request. Its number must come from {@link Network#nextCall}. */
     void send(String peer, ByteBuf frame, long timeoutMillis, InvokeCallback callback) throws NotSentException {
-        if (frame.readableBytes() > options.maxFrameBytes()) {
-            throw new NotSentException("a message of " + frame.readableBytes() + " bytes exceeds the limit of "
-                    + options.maxFrameBytes() + " (maxFrameBytes)");
+        if (closed.get()) {
+            throw new NotSentException("the transport is closed");
         }
-        PeerLink link = link(peer);
+        if (frame.readableBytes() > network.options.maxFrameBytes()) {
+            throw new NotSentException("a message of " + frame.readableBytes() + " bytes exceeds the limit of "
+                    + network.options.maxFrameBytes() + " (maxFrameBytes)");
+        }
+        PeerLink link = network.link(peer);
         link.reserve();
-        long deadline = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-        link.send(new Call(FrameFormat.call(frame), frame, deadline, callback, workers));
-    }
-
-    long nextCall() {
-        return nextCall.getAndIncrement();
+        long deadline = network.ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+        link.send(new Call(FrameFormat.call(frame), frame, deadline, callback, network.workers));
     }
 
     /** Runs a task on the event loop after a delay. The task must not block. */
     public void schedule(Runnable task, long delayMillis) {
         try {
-            var _ = loop.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
+            var _ = network.loop.schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport is closed; dropped a delayed task", e);
         }
@@ -231,7 +201,7 @@ public final class RaftTransport implements AutoCloseable {
      */
     public void scheduleOnWorker(Runnable task, long delayMillis) {
         try {
-            var _ = workers.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
+            var _ = network.workers.schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport is closed or overloaded; dropped a delayed task", e);
         }
@@ -242,13 +212,13 @@ public final class RaftTransport implements AutoCloseable {
      * needed.
      */
     public String trouble(String peer) {
-        PeerLink link = links.get(peer);
+        PeerLink link = network.links.get(peer);
         return link == null ? "" : link.trouble();
     }
 
     /** Returns whether there is a connection to a peer. If there is none, starts to connect. */
     public boolean connect(String peer) {
-        PeerLink link = link(peer);
+        PeerLink link = network.link(peer);
         boolean ready = link.ready();
         if (!ready) {
             link.connectSoon();
@@ -256,25 +226,21 @@ public final class RaftTransport implements AutoCloseable {
         return ready;
     }
 
-    PeerLink link(String peer) {
-        return links.computeIfAbsent(peer, name -> new PeerLink(this, name));
-    }
-
-    void onConnect(Consumer<String> listener) {
-        connectListeners.add(listener);
+    private Runnable ifOpen(Runnable task) {
+        return () -> {
+            if (!closed.get()) {
+                task.run();
+            }
+        };
     }
 
     /**
-     * Sets who counts the messages of Raft that are large for this heap. JRaft keeps each until it is answered.
+     * Sets who counts Raft's large messages. JRaft keeps each in memory until it is answered.
      *
      * @param counter receives the size when one is sent, and the negative size when its call has ended
      */
-    public void onLargeMessage(LongConsumer counter) {
-        largeMessages = counter;
-    }
-
-    LongConsumer largeMessages() {
-        return largeMessages;
+    public void onLargeMessage(long bytesMin, LongConsumer counter) {
+        largeMessages = new LargeMessages(bytesMin, counter);
     }
 
     /** Adds a listener that is called on the event loop when a connection that a peer made to this node ends. */
@@ -282,56 +248,20 @@ public final class RaftTransport implements AutoCloseable {
         disconnectListeners.add(listener);
     }
 
-    void disconnected(String peer) {
-        disconnectListeners.forEach(listener -> listener.accept(peer));
-    }
-
-    void connected(String peer) {
-        connectListeners.forEach(listener -> listener.accept(peer));
-    }
-
-    TransportSecurity security() {
-        return security;
-    }
-
-    PeerAddresses addresses() {
-        return addresses;
-    }
-
-    TransportOptions options() {
-        return options;
-    }
-
-    Ticker ticker() {
-        return ticker;
-    }
-
-    EventLoopGroup loops() {
-        return loops;
-    }
-
-    EventLoop loop() {
-        return loop;
-    }
-
-    EventExecutorGroup workers() {
-        return workers;
-    }
-
-    /** Returns the only worker that reports the answers to heartbeats. */
-    EventExecutor heartbeatWorker() {
-        return heartbeatWorker;
-    }
-
-    /** Closes all connections at once, without notice to the peers, and stops the threads. Calls in flight fail. */
+    /**
+     * Removes the handlers and listeners, drops the delayed tasks, and fails the calls that the handlers have not
+     * answered. Unless this is a {@link #child}, it also closes all connections, without notice to the peers. Blocks.
+     */
     @Override
     public void close() {
         if (!closed.compareAndSet(false, true)) {
             return;
         }
-        server.closeConnections();
-        links.values().forEach(PeerLink::close);
-        loops.shutdownGracefully(0, CLOSE_MILLIS, TimeUnit.MILLISECONDS).awaitUninterruptibly(CLOSE_MILLIS);
-        var _ = workers.shutdownGracefully(0, CLOSE_MILLIS, TimeUnit.MILLISECONDS);
+        if (ownsNetwork) {
+            network.close();
+        } else {
+            network.transports.remove(this);
+            network.server.failCallsOf(this);
+        }
     }
 }

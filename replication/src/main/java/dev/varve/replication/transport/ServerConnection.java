@@ -14,12 +14,15 @@ import io.netty.util.concurrent.DefaultEventExecutor;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +39,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private static final Logger logger = LoggerFactory.getLogger(ServerConnection.class);
 
     private final NettyRpcServer server;
-    private final RaftTransport transport;
+    private final Network network;
     private final Channel channel;
     private final FrameDecoder decoder;
     private final CalleeGreeting greeting;
@@ -51,7 +54,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private @Nullable Hello claimed;
 
     private @Nullable String peer;
-    private int inProgress;
+
+    /** The calls in progress. */
+    private final Set<Answer> inProgress = new HashSet<>();
+
     /** Size of the requests in progress. */
     private long inProgressBytes;
 
@@ -61,13 +67,13 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     ServerConnection(NettyRpcServer server, Channel channel, FrameDecoder decoder) {
         this.server = server;
-        this.transport = server.transport();
+        this.network = server.network();
         this.channel = channel;
         this.decoder = decoder;
-        this.acceptedNanos = transport.ticker().nanos();
-        this.greeting = new CalleeGreeting(transport.identity(), transport.security());
-        this.ordered = new DefaultEventExecutor(new DefaultThreadFactory(
-                "varve-raft-append-" + transport.identity().node(), true));
+        this.acceptedNanos = network.ticker.nanos();
+        this.greeting = new CalleeGreeting(network.identity, network.security);
+        this.ordered = new DefaultEventExecutor(
+                new DefaultThreadFactory("varve-raft-append-" + network.identity.node(), true));
     }
 
     @Override
@@ -165,7 +171,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     private void dispatch(Frame frame) {
         Answer answer = new Answer(frame.call(), frame.body().length);
-        inProgress++;
+        inProgress.add(answer);
         inProgressBytes += answer.requestBytes;
         regulate();
         if (frame.message() >= MessageNumbers.FIRST_OWN) {
@@ -174,7 +180,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         }
         try {
             Message request = MessageNumbers.parse(frame);
-            RpcProcessor<?> processor = server.processor(request.getClass());
+            String type = request.getClass().getName();
+            RpcProcessor<?> processor = answer.find(each -> each.processors.get(type));
             if (processor == null) {
                 answer.fail("this node does not handle " + request.getClass().getSimpleName());
                 return;
@@ -189,15 +196,18 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     /** Handles a call of our own in the order of the connection, like the requests that JRaft wants in order. */
     private void dispatchOwn(Frame frame, Answer answer) {
-        CallHandler handler = transport.handler(frame.message());
+        int message = frame.message(); // The reply must not keep the frame, which can be large.
+        CallHandler handler = answer.find(each -> each.handlers.get(message));
         String from = peer;
         if (handler == null || from == null) {
             answer.fail("this node does not handle message number " + frame.message());
             return;
         }
-        int message = frame.message(); // The reply must not keep the frame, which can be large.
         try {
             ordered.execute(() -> {
+                if (answer.given.get()) {
+                    return;
+                }
                 try {
                     handler.handle(from, frame.body(), body -> answer.sendOwn(message, body));
                 } catch (RuntimeException e) {
@@ -220,11 +230,14 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             return ordered;
         }
         Executor own = processor.executor();
-        return own != null ? own : transport.workers().next();
+        return own != null ? own : network.workers.next();
     }
 
     @SuppressWarnings("unchecked") // A processor is registered under the class of its requests.
     private static void handle(RpcProcessor<?> processor, Message request, Answer answer) {
+        if (answer.given.get()) {
+            return;
+        }
         try {
             ((RpcProcessor<Message>) processor).handleRequest(answer, request);
         } catch (RuntimeException e) {
@@ -238,11 +251,28 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
         private final long call;
         private final int requestBytes;
+
+        /** Also true if the call has failed before its turn, because its transport was closed. */
         private final AtomicBoolean given = new AtomicBoolean();
+
+        /** The transport that handles the call. Confined to the event loop. */
+        private @Nullable RaftTransport owner;
 
         Answer(long call, int requestBytes) {
             this.call = call;
             this.requestBytes = requestBytes;
+        }
+
+        /** Returns the first handler that a transport has for this call, or null. */
+        <T> @Nullable T find(Function<RaftTransport, @Nullable T> handlerOf) {
+            for (RaftTransport transport : network.transports) {
+                T handler = handlerOf.apply(transport);
+                if (handler != null) {
+                    owner = transport;
+                    return handler;
+                }
+            }
+            return null;
         }
 
         @Override
@@ -265,7 +295,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                 return;
             }
             try {
-                channel.eventLoop().execute(() -> send(frame, requestBytes));
+                channel.eventLoop().execute(() -> send(frame, this));
             } catch (RejectedExecutionException e) {
                 // The transport and the connection are closed.
                 frame.release();
@@ -283,9 +313,17 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         }
     }
 
-    private void send(ByteBuf frame, int requestBytes) {
-        inProgress--;
-        inProgressBytes -= requestBytes;
+    void failCallsOf(RaftTransport closed) {
+        for (Answer answer : inProgress) {
+            if (closed.equals(answer.owner)) {
+                answer.fail("the node has closed its replica");
+            }
+        }
+    }
+
+    private void send(ByteBuf frame, Answer answer) {
+        inProgress.remove(answer);
+        inProgressBytes -= answer.requestBytes;
         if (ended) {
             frame.release();
             return;
@@ -305,10 +343,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void regulate() {
-        int calls = transport.options().maxCallsInFlight();
-        int bytes = transport.options().maxPendingBytes();
-        boolean full = inProgress >= calls || inProgressBytes >= bytes || !channel.isWritable();
-        boolean room = inProgress <= calls / 2 && inProgressBytes <= bytes / 2 && channel.isWritable();
+        int calls = network.options.maxCallsInFlight();
+        int bytes = network.options.maxPendingBytes();
+        boolean full = inProgress.size() >= calls || inProgressBytes >= bytes || !channel.isWritable();
+        boolean room = inProgress.size() <= calls / 2 && inProgressBytes <= bytes / 2 && channel.isWritable();
         boolean reading = channel.config().isAutoRead();
         if (reading && full) {
             channel.config().setAutoRead(false);
@@ -333,8 +371,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             // The caller gave up, stopped or was killed. Its own log has the reason.
             logger.debug("the connection from {} has ended", channel.remoteAddress(), cause);
         } else if (peer == null) {
-            server.refused(
-                    channel, TlsCredentials.words(cause, transport.security().tls()));
+            server.refused(channel, TlsCredentials.words(cause, network.security.tls()));
         } else {
             logger.warn("closed the connection from {} ({}): {}", channel.remoteAddress(), peer, cause.toString());
         }
@@ -364,7 +401,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             }
             String known = peer;
             if (known != null) {
-                transport.disconnected(known);
+                network.transports.forEach(
+                        each -> each.disconnectListeners.forEach(listener -> listener.accept(known)));
             }
             // The listeners block: they wait for locks of JRaft and for its threads to end.
             ordered.execute(() -> server.tellListeners(this, String.valueOf(channel.remoteAddress())));

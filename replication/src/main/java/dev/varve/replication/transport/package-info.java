@@ -14,14 +14,14 @@
  *         new InetSocketAddress("10.0.0.1", 7000),
  *         TransportOptions.defaults(),
  *         ticker);
- * transport.server().registerProcessor(processor); // one of JRaft's processors
+ * transport.handle(processor); // one of JRaft's processors
  * }
  *
  * <p>JRaft finds {@link dev.varve.replication.transport.NettyRpcFactory} as a service and asks it for an
  * {@code RpcClient}. The node's options determine the transport of that client: their service factory is a
  * {@link dev.varve.replication.transport.TransportSource}.
  *
- * <p>Threads: each transport has one event loop, which carries all connections, and a few workers with bounded queues,
+ * <p>Threads: each node has one event loop, which carries all connections, and a few workers with bounded queues,
  * which process the answers. Requests of one connection are passed to JRaft in the order of their arrival. JRaft uses
  * executors of its own for requests that must stay in order.
  *

@@ -5,7 +5,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.ReplicatedStore;
+import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -40,7 +40,7 @@ public final class ClusterUsers implements ServedUsers {
 
     private final Users users;
     private final UserWriter writer;
-    private final ReplicatedStore replicated;
+    private final GroupRequests requests;
     private final RaftTransport transport;
     private final Supplier<@Nullable String> leader;
     private final Supplier<List<String>> others;
@@ -51,7 +51,7 @@ public final class ClusterUsers implements ServedUsers {
     /** True once this node has applied all changes of users that it must not miss. */
     private volatile boolean complete;
 
-    /** Waits until this node has applied a revision; see {@code ServedStore.awaitRevision}. */
+    /** Waits until this node has applied a revision; see {@code Replica.awaitRevision}. */
     @FunctionalInterface
     public interface Applied {
         void await(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback);
@@ -65,15 +65,15 @@ public final class ClusterUsers implements ServedUsers {
     public ClusterUsers(
             ReplicaNode replica,
             Users users,
-            ReplicatedStore replicated,
+            GroupRequests requests,
             RaftTransport transport,
             Supplier<@Nullable String> leader,
             Supplier<List<String>> others,
             Applied applied,
             Ticker ticker) {
         this.users = users;
-        this.writer = new UserWriter(users, replicated::decide);
-        this.replicated = replicated;
+        this.writer = new UserWriter(users, requests::decide);
+        this.requests = requests;
         this.transport = transport;
         this.leader = leader;
         this.others = others;
@@ -140,7 +140,7 @@ public final class ClusterUsers implements ServedUsers {
      * decided after a round that has made sure that the state is current.
      */
     private void decide(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
-        replicated.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+        requests.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) {
                 writer.change(change, sender, callback);
             } else {

@@ -49,7 +49,7 @@ class CommandRouterTest {
     private final List<@Nullable RequestId> namesHere = new ArrayList<>();
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
-    private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7);
+    private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7, 1L << 30);
 
     private final class Ways implements CommandRouter.Ways {
         @Override

@@ -104,7 +104,7 @@ class SlowDiskTest {
             assertThat(System.nanoTime() - end).as("time left").isNegative();
             CountDownLatch answered = new CountDownLatch(1);
             Command put = Commands.put("k".getBytes(UTF_8), new byte[100]);
-            node.submit(put, Durability.MAJORITY, end, outcome -> answered.countDown());
+            node.replica().submit(put, Durability.MAJORITY, end, outcome -> answered.countDown());
             answered.await();
         }
     }
@@ -154,8 +154,10 @@ class SlowDiskTest {
                             System.nanoTime() + 20 * SECOND,
                             trouble -> asked.countDown());
             asked.await();
-            long before = cluster.node(fast).store().revision();
-            putUntil(cluster.node(fast), () -> cluster.node(fast).store().revision() > before);
+            long before = cluster.node(fast).replica().store().revision();
+            putUntil(
+                    cluster.node(fast),
+                    () -> cluster.node(fast).replica().store().revision() > before);
             assertThat(cluster.node(fast).view().term() - term).as("elections").isLessThanOrEqualTo(15);
         }
     }

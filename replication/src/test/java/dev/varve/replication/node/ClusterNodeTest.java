@@ -55,7 +55,7 @@ class ClusterNodeTest {
     private static CompletableFuture<String> submit(ServedStore node, Command command, int timeoutSeconds) {
         CompletableFuture<String> ended = new CompletableFuture<>();
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
-        node.submit(command, Durability.MAJORITY, deadline, answered -> {
+        node.replica().submit(command, Durability.MAJORITY, deadline, answered -> {
             switch (answered) {
                 case Outcome.Committed(long revision, var _) -> {
                     ended.complete("revision " + revision);
@@ -102,7 +102,7 @@ class ClusterNodeTest {
     }
 
     private static long revision(InProcessCluster cluster, String node) {
-        return cluster.node(node).store().revision();
+        return cluster.node(node).replica().store().revision();
     }
 
     private static @Nullable String change(InProcessCluster cluster, String through, MemberChange change, String node)
@@ -161,7 +161,8 @@ class ClusterNodeTest {
                 assertThat(write(cluster.node(node), refusal)).as(node).isEqualTo("refused at 0");
             }
             String leads = cluster.awaitLeader(null);
-            assertThat(Objects.requireNonNull(cluster.node(leads).store().get(KEY)))
+            assertThat(Objects.requireNonNull(
+                            cluster.node(leads).replica().store().get(KEY)))
                     .isEqualTo("two".getBytes(UTF_8));
         }
     }
@@ -187,12 +188,15 @@ class ClusterNodeTest {
                 assertThat(write(other, first)).as("repetition %d", i).isEqualTo(answer);
 
                 CompletableFuture<String> current = new CompletableFuture<>();
-                other.awaitRevision(
-                        Long.parseLong(later.substring("revision ".length())),
-                        System.nanoTime() + TimeUnit.SECONDS.toNanos(60),
-                        trouble -> current.complete(String.valueOf(trouble)));
+                other.replica()
+                        .awaitRevision(
+                                Long.parseLong(later.substring("revision ".length())),
+                                System.nanoTime() + TimeUnit.SECONDS.toNanos(60),
+                                trouble -> current.complete(String.valueOf(trouble)));
                 assertThat(current.get(90, TimeUnit.SECONDS)).isEqualTo("null");
-                assertThat(other.store().get(KEY)).as("repetition %d", i).isEqualTo(("later " + i).getBytes(UTF_8));
+                assertThat(other.replica().store().get(KEY))
+                        .as("repetition %d", i)
+                        .isEqualTo(("later " + i).getBytes(UTF_8));
             }
         }
     }
@@ -327,17 +331,18 @@ class ClusterNodeTest {
                 long revision = Long.parseLong(written.substring("revision ".length()));
                 ServedStore reader = cluster.node(InProcessCluster.NAMES.get(i % 3));
                 CompletableFuture<String> there = new CompletableFuture<>();
-                reader.awaitRevision(
-                        revision,
-                        System.nanoTime() + TimeUnit.SECONDS.toNanos(60),
-                        trouble -> there.complete(String.valueOf(trouble)));
+                reader.replica()
+                        .awaitRevision(
+                                revision,
+                                System.nanoTime() + TimeUnit.SECONDS.toNanos(60),
+                                trouble -> there.complete(String.valueOf(trouble)));
                 assertThat(there.get(90, TimeUnit.SECONDS)).isEqualTo("null");
-                assertThat(reader.store().get(KEY)).isEqualTo(("value " + i).getBytes(UTF_8));
+                assertThat(reader.replica().store().get(KEY)).isEqualTo(("value " + i).getBytes(UTF_8));
             }
             InProcessCluster.until(
                     "all are up to date",
                     () -> InProcessCluster.NAMES.stream()
-                            .allMatch(node -> cluster.node(node).lag() == 0));
+                            .allMatch(node -> cluster.node(node).replica().lag() == 0));
         }
     }
 
@@ -360,7 +365,7 @@ class ClusterNodeTest {
             String next = cluster.other(leader);
             cluster.setSyncMillis(next, 3000);
             cluster.setSyncMillis(cluster.other(leader, next), 3000);
-            Log log = cluster.node(leader).store().state().log();
+            Log log = cluster.node(leader).replica().store().state().log();
             long last = log.lastIndex();
             Command one = named("one", Commands.of(new Write().ifAbsent(KEY).put(KEY, "first".getBytes(UTF_8))));
             Command other = named("other", Commands.of(new Write().ifAbsent(KEY).put(KEY, "second".getBytes(UTF_8))));
@@ -459,7 +464,7 @@ class ClusterNodeTest {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String leader = cluster.awaitLeader(null);
             String other = cluster.other(leader);
-            Log log = cluster.node(other).store().state().log();
+            Log log = cluster.node(other).replica().store().state().log();
             long before = log.lastIndex();
             long term = cluster.node(leader).view().term();
             assertThat(change(cluster, other, MemberChange.REMOVE, leader)).isEmpty();

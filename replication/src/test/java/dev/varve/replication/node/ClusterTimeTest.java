@@ -53,7 +53,7 @@ class ClusterTimeTest {
         CompletableFuture<Long> revision = new CompletableFuture<>();
         Command put = Commands.put(KEY, KEY);
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        node.submit(put.named(RequestId.ofClient(KEY, put)), Durability.MAJORITY, deadline, answered -> {
+        node.replica().submit(put.named(RequestId.ofClient(KEY, put)), Durability.MAJORITY, deadline, answered -> {
             switch (answered) {
                 case Outcome.Committed(long committed, var _) -> {
                     revision.complete(committed);
@@ -70,7 +70,7 @@ class ClusterTimeTest {
     }
 
     private static boolean isAhead(ServedStore node, int hours) {
-        Instant time = Instant.EPOCH.plus(node.timeMicros(), ChronoUnit.MICROS);
+        Instant time = Instant.EPOCH.plus(node.replica().timeMicros(), ChronoUnit.MICROS);
         return Duration.between(Instant.now().plus(Duration.ofHours(hours)), time)
                         .abs()
                         .toMinutes()
@@ -86,7 +86,7 @@ class ClusterTimeTest {
     /** Waits until each node has a status of the others, with their wall clocks, that is younger than this call. */
     private static void awaitReports(InProcessCluster cluster, String leader) throws Exception {
         InProcessCluster.write(cluster.node(leader), Commands.put("other key".getBytes(UTF_8), KEY));
-        long index = cluster.node(leader).store().state().appliedIndex();
+        long index = cluster.node(leader).replica().store().state().appliedIndex();
         for (String name : InProcessCluster.NAMES) {
             InProcessCluster.until(
                     name + " has new reports",
@@ -100,12 +100,12 @@ class ClusterTimeTest {
         Operation put = new Operation.Set(bytes, bytes, Expiry.in(lifetime.toNanos() / 1000));
         long revision = InProcessCluster.write(node, Commands.of(List.of(put)));
         CompletableFuture<@Nullable StoreException> applied = new CompletableFuture<>();
-        node.awaitRevision(revision, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), applied::complete);
+        node.replica().awaitRevision(revision, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), applied::complete);
         assertThat(applied.get(90, TimeUnit.SECONDS)).isNull();
     }
 
     private static boolean has(ServedStore node, String key) {
-        return node.store().get(key.getBytes(UTF_8)) != null;
+        return node.replica().store().get(key.getBytes(UTF_8)) != null;
     }
 
     /** A key that will end, with the earliest and the latest time at which that is due. */
@@ -211,7 +211,8 @@ class ClusterTimeTest {
     void afterTenHoursWithoutNodesTheTimeIsThatOfMostWallClocks() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String leader = cluster.awaitLeader(null);
-            assertThat(cluster.node(leader).store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
+            assertThat(cluster.node(leader).replica().store().state().clusterLevel())
+                    .isEqualTo(ClusterLevel.HIGHEST);
             long revision = putOnce(cluster.node(leader));
             awaitAhead(cluster, 0);
             putExpiring(cluster.node(leader), "hour", Duration.ofHours(1));
@@ -267,10 +268,12 @@ class ClusterTimeTest {
             String follower = cluster.other(cluster.awaitLeader(null));
             putOnce(cluster.node(follower));
             awaitAhead(cluster, 0);
-            assertThat(cluster.node(follower).store().state().clusterLevel()).isZero();
+            assertThat(cluster.node(follower).replica().store().state().clusterLevel())
+                    .isZero();
 
             CompletableFuture<@Nullable StoreException> raised = new CompletableFuture<>();
             cluster.node(follower)
+                    .replica()
                     .requireLevel(
                             ClusterLevel.USERS, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), raised::complete);
 

@@ -67,7 +67,7 @@ class ClusterUsersTest {
 
     private static UserOutcome change(ServedStore node, UserChange change, Sender sender) throws Exception {
         CompletableFuture<UserOutcome> ended = new CompletableFuture<>();
-        node.requireLevel(change.level(), soon(), failure -> {
+        node.replica().requireLevel(change.level(), soon(), failure -> {
             if (failure == null) {
                 node.users().change(change, sender, soon(), ended::complete);
             } else {
@@ -106,7 +106,7 @@ class ClusterUsersTest {
     private static CompletableFuture<Object> write(ServedStore node, String key, Sender sender) {
         CompletableFuture<Object> ended = new CompletableFuture<>();
         byte[] bytes = key.getBytes(UTF_8);
-        node.submit(Commands.put(bytes, bytes).by(sender), Durability.MAJORITY, soon(), answered -> {
+        node.replica().submit(Commands.put(bytes, bytes).by(sender), Durability.MAJORITY, soon(), answered -> {
             switch (answered) {
                 case Outcome.Committed(long revision, var _) -> {
                     ended.complete(revision);
@@ -315,7 +315,7 @@ class ClusterUsersTest {
         Environment disk =
                 new Environment(new SimulatedFileSystem(), Ticker.system(), InstantSource.system(), new Random());
         try (ExecutorService threads = Executors.newCachedThreadPool();
-                RestartingNode node = RestartingNode.start(
+                ClusterNode node = ClusterNode.start(
                         options, InProcessCluster.DATA, InProcessCluster.SIZES, disk, threads, words -> {})) {
             awaitUsers(node);
         }

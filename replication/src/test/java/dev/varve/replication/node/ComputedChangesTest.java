@@ -35,7 +35,12 @@ class ComputedChangesTest {
     /** Returns the numbers in the results. */
     private static CompletableFuture<long[]> submit(ServedStore node, Command command) {
         CompletableFuture<Outcome> ended = new CompletableFuture<>();
-        node.submit(command, Durability.MAJORITY, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), ended::complete);
+        node.replica()
+                .submit(
+                        command,
+                        Durability.MAJORITY,
+                        System.nanoTime() + TimeUnit.SECONDS.toNanos(60),
+                        ended::complete);
         return ended.thenApply(outcome -> {
             assertThat(outcome).isInstanceOf(Outcome.Committed.class);
             return ((Outcome.Committed) outcome)
@@ -60,7 +65,7 @@ class ComputedChangesTest {
 
     private static boolean isThere(InProcessCluster cluster, byte[] key) {
         return InProcessCluster.NAMES.stream()
-                .anyMatch(name -> cluster.node(name).store().get(key) != null);
+                .anyMatch(name -> cluster.node(name).replica().store().get(key) != null);
     }
 
     @Test
@@ -95,13 +100,14 @@ class ComputedChangesTest {
         try (InProcessCluster cluster = new InProcessCluster(ComputedChangesTest::atLevelZero)) {
             String leader = cluster.awaitLeader(null);
             ServedStore follower = cluster.node(cluster.other(leader));
-            assertThat(follower.store().state().clusterLevel()).isZero();
+            assertThat(follower.replica().store().state().clusterLevel()).isZero();
             submit(follower, expiring(SHORT, 500)).get(90, TimeUnit.SECONDS);
-            assertThat(cluster.node(leader).store().state().clusterLevel())
+            assertThat(cluster.node(leader).replica().store().state().clusterLevel())
                     .isGreaterThanOrEqualTo(ClusterLevel.DEADLINES);
             submit(follower, expiring(LONG, 4_000)).get(90, TimeUnit.SECONDS);
             InProcessCluster.until(
-                    "the deadlines have raised the level", () -> follower.level() == ClusterLevel.EXPIRY);
+                    "the deadlines have raised the level",
+                    () -> follower.replica().level() == ClusterLevel.EXPIRY);
             InProcessCluster.until("the short one has ended everywhere", () -> !isThere(cluster, SHORT));
 
             Command increment = Commands.of(new Write().increment(COUNTER, 1));

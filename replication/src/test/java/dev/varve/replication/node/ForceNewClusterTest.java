@@ -45,7 +45,7 @@ class ForceNewClusterTest {
             }
             long acknowledged = revision;
             InProcessCluster.until(
-                    "it has all", () -> cluster.node(last).store().revision() >= acknowledged);
+                    "it has all", () -> cluster.node(last).replica().store().revision() >= acknowledged);
             String former = cluster.node(last).view().cluster();
             cluster.stop(last);
             cluster.force(last);
@@ -59,7 +59,7 @@ class ForceNewClusterTest {
 
             String founded = cluster.node(last).view().cluster();
             assertThat(founded).isNotEqualTo(former);
-            Store store = cluster.node(last).store();
+            Store store = cluster.node(last).replica().store();
             for (int i = 0; i < keys; i++) {
                 assertThat(store.get(("key " + i).getBytes(UTF_8))).isEqualTo(("value " + i).getBytes(UTF_8));
             }

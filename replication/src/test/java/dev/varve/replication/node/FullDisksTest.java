@@ -88,8 +88,9 @@ class FullDisksTest {
     }
 
     private static void ask(ServedStore node, long index) throws IOException {
-        DurableEntries entries = node.store().state().durableEntries();
-        node.store()
+        DurableEntries entries = node.replica().store().state().durableEntries();
+        node.replica()
+                .store()
                 .state()
                 .log()
                 .archives()
@@ -101,10 +102,18 @@ class FullDisksTest {
         try (InProcessCluster cluster = InProcessCluster.onDisksOf(32 << 20)) {
             String leader = cluster.awaitLeader(null);
             assertThat(put(cluster.node(leader), 0)).isTrue();
-            Log log = cluster.node(leader).store().state().log();
-            Log ofFollower = cluster.node(cluster.other(leader)).store().state().log();
-            long archived =
-                    cluster.node(leader).store().state().durableEntries().lastIndex();
+            Log log = cluster.node(leader).replica().store().state().log();
+            Log ofFollower = cluster.node(cluster.other(leader))
+                    .replica()
+                    .store()
+                    .state()
+                    .log();
+            long archived = cluster.node(leader)
+                    .replica()
+                    .store()
+                    .state()
+                    .durableEntries()
+                    .lastIndex();
             ask(cluster.node(leader), archived);
             ofFollower.archives().expect();
             for (int i = 0; i < 60; i++) {
@@ -117,7 +126,12 @@ class FullDisksTest {
                 assertThat(each.firstIndex()).isLessThanOrEqualTo(archived + 1);
             }
 
-            long last = cluster.node(leader).store().state().durableEntries().lastIndex();
+            long last = cluster.node(leader)
+                    .replica()
+                    .store()
+                    .state()
+                    .durableEntries()
+                    .lastIndex();
             ask(cluster.node(leader), archived);
             ask(cluster.node(leader), last);
             InProcessCluster.until("the log is truncated", () -> log.firstIndex() > archived + 30);
@@ -141,7 +155,7 @@ class FullDisksTest {
             for (String name : InProcessCluster.NAMES) {
                 InProcessCluster.until(
                         name + " has space again",
-                        () -> cluster.node(name).store().logRoom() > 16 << 20);
+                        () -> cluster.node(name).replica().store().logRoom() > 16 << 20);
             }
             for (String name : InProcessCluster.NAMES) { // Whichever of them leads now.
                 InProcessCluster.until(

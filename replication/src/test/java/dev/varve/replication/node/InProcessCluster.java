@@ -6,6 +6,7 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.raft.InterceptedFiles;
 import dev.varve.replication.repair.DamagedRead;
+import dev.varve.replication.transport.Peers;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -26,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -68,7 +70,7 @@ public final class InProcessCluster implements AutoCloseable {
     private final Map<String, List<String>> given = new ConcurrentHashMap<>();
 
     private final Map<String, SimulatedFileSystem> disks = new TreeMap<>();
-    private final Map<String, RestartingNode> nodes = new TreeMap<>();
+    private final Map<String, ClusterNode> nodes = new TreeMap<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
     /** Whether what may wait for a disk has to wait for ever, as behind many reads. */
@@ -150,11 +152,11 @@ public final class InProcessCluster implements AutoCloseable {
 
     /** Starts all nodes, which wait for each other, and waits until they are members and know who leads. */
     void startAll() throws Exception {
-        Map<String, Future<RestartingNode>> starting = new TreeMap<>();
+        Map<String, Future<ClusterNode>> starting = new TreeMap<>();
         for (String name : NAMES) {
             starting.put(name, threads.submit(() -> create(name)));
         }
-        for (Map.Entry<String, Future<RestartingNode>> each : starting.entrySet()) {
+        for (Map.Entry<String, Future<ClusterNode>> each : starting.entrySet()) {
             nodes.put(each.getKey(), each.getValue().get(60, TimeUnit.SECONDS));
         }
         NAMES.forEach(this::awaitReady);
@@ -210,7 +212,7 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     /** Starts a second node under the name of one that runs, with a disk and an address of its own. */
-    RestartingNode startNamesake(String name) throws IOException {
+    ClusterNode startNamesake(String name) throws IOException {
         Map<String, InetSocketAddress> peers = peers(name);
         peers.put(name, freeAddress());
         String disk = name + " again";
@@ -256,13 +258,13 @@ public final class InProcessCluster implements AutoCloseable {
         return new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find());
     }
 
-    private RestartingNode create(String name) throws IOException {
+    private ClusterNode create(String name) throws IOException {
         return create(name, peers(name), environment(name));
     }
 
-    private RestartingNode create(String name, Map<String, InetSocketAddress> peers, Environment environment)
+    private ClusterNode create(String name, Map<String, InetSocketAddress> peers, Environment environment)
             throws IOException {
-        return RestartingNode.start(
+        return ClusterNode.start(
                 new ClusterOptions(
                         name,
                         Objects.requireNonNull(peers.get(name)),
@@ -287,8 +289,13 @@ public final class InProcessCluster implements AutoCloseable {
                 words -> {});
     }
 
-    public RestartingNode node(String name) {
+    public ClusterNode node(String name) {
         return Objects.requireNonNull(nodes.get(name), name + " is down");
+    }
+
+    /** Returns the open connections that the other nodes have made to a node. */
+    public Set<Object> connectionsTo(String name) {
+        return Peers.connections(node(name).transport());
     }
 
     public SimulatedFileSystem disk(String name) {
@@ -296,7 +303,7 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     public void stop(String name) {
-        RestartingNode node = nodes.remove(name);
+        ClusterNode node = nodes.remove(name);
         if (node != null) {
             node.close();
         }
@@ -378,7 +385,7 @@ public final class InProcessCluster implements AutoCloseable {
     private String state() {
         return nodes.entrySet().stream()
                 .map(each -> each.getKey() + ": revision "
-                        + each.getValue().store().revision() + ", unready: "
+                        + each.getValue().replica().store().revision() + ", unready: "
                         + each.getValue().unready() + ", " + each.getValue().view())
                 .collect(Collectors.joining("\n"));
     }
@@ -404,7 +411,7 @@ public final class InProcessCluster implements AutoCloseable {
     private static long writeOnce(ServedStore node, Command command) throws Exception {
         CompletableFuture<Long> ended = new CompletableFuture<>();
         long deadline = System.nanoTime() + PATIENCE_NANOS;
-        node.submit(command, Durability.MAJORITY, deadline, answered -> {
+        node.replica().submit(command, Durability.MAJORITY, deadline, answered -> {
             switch (answered) {
                 case Outcome.Committed(long revision, var _) -> {
                     ended.complete(revision);
@@ -436,11 +443,11 @@ public final class InProcessCluster implements AutoCloseable {
     @Override
     public void close() {
         nodes.keySet().stream().limit(Math.max(0, nodes.size() - 1)).toList().forEach(this::stop);
-        List<RestartingNode> last = List.copyOf(nodes.values());
+        List<ClusterNode> last = List.copyOf(nodes.values());
         nodes.clear();
         threads.execute(() -> {
             try {
-                last.forEach(RestartingNode::close);
+                last.forEach(ClusterNode::close);
             } finally {
                 threads.shutdownNow();
             }

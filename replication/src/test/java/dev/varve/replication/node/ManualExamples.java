@@ -23,10 +23,11 @@ final class ManualExamples {
             long deadlineNanos)
             throws IOException {
         // @start region=node :
-        ServedStore served = RestartingNode.start(options, data, sizes, environment, coldReads, why -> {});
-        served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+        ServedStore served = ClusterNode.start(options, data, sizes, environment, coldReads, why -> {});
+        Replica replica = served.replica();
+        replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) { // The store of this node now has every acknowledged write.
-                coldReads.execute(() -> use(served.store().get(key)));
+                coldReads.execute(() -> use(replica.store().get(key)));
             }
         });
         // @end

@@ -42,7 +42,7 @@ class MemberAddressesTest {
         long revision = put(cluster.node(by), "k", "through " + by);
         InProcessCluster.until(
                 on + " has what was written through " + by,
-                () -> cluster.node(on).store().revision() >= revision);
+                () -> cluster.node(on).replica().store().revision() >= revision);
     }
 
     private static boolean readsAddresses(StackWalker.StackFrame frame) {
@@ -123,7 +123,7 @@ class MemberAddressesTest {
     void aSecondProcessUnderTheNameOfAMemberIsToldWhereThatOneIs() throws Exception {
         try (InProcessCluster cluster = InProcessCluster.calm()) {
             lead(cluster, "n1");
-            try (RestartingNode second = cluster.startNamesake("n2")) {
+            try (ClusterNode second = cluster.startNamesake("n2")) {
                 InProcessCluster.until("it says so", () -> {
                     String words = second.unready();
                     return words != null && words.contains("node 'n2' runs already, at localhost:");

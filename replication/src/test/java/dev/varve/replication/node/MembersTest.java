@@ -98,7 +98,7 @@ public class MembersTest {
             long revision = put(cluster.node("n3"), "new", "value");
             assertThat(revision).isGreaterThan(keys);
             for (String name : InProcessCluster.NAMES) {
-                Store store = cluster.node(name).store();
+                Store store = cluster.node(name).replica().store();
                 InProcessCluster.until(name + " has everything", () -> store.revision() >= revision);
                 for (int i = 0; i < keys; i++) {
                     assertThat(store.get(("old " + i).getBytes(UTF_8)))
@@ -122,7 +122,8 @@ public class MembersTest {
             assertThat(seen(cluster.node("n4"), "n4")).matches(view -> view.learner() && !view.voter());
             long revision = put(cluster.node("n4"), "k", "through the learner");
             InProcessCluster.until(
-                    "it has everything", () -> cluster.node("n4").store().revision() >= revision);
+                    "it has everything",
+                    () -> cluster.node("n4").replica().store().revision() >= revision);
             assertThat(change(leader, MemberChange.TRANSFER, "n4")).contains("'n4' is not a voting member");
             assertThat(change(leader, MemberChange.ADD, "n4")).contains("is a learner");
             assertThat(change(leader, MemberChange.ADD_LEARNER, "n2")).contains("'n2' is a voting member");
@@ -201,11 +202,13 @@ public class MembersTest {
             }
             long revision = put(leader, "k", "value");
             InProcessCluster.until(
-                    "it has everything", () -> cluster.node("n4").store().revision() >= revision);
+                    "it has everything",
+                    () -> cluster.node("n4").replica().store().revision() >= revision);
             cluster.stop("n4");
             cluster.startUnready("n4");
             InProcessCluster.until(
-                    "it has everything again", () -> cluster.node("n4").store().revision() >= revision);
+                    "it has everything again",
+                    () -> cluster.node("n4").replica().store().revision() >= revision);
         }
     }
 
@@ -280,7 +283,7 @@ public class MembersTest {
             ServedStore leader = cluster.node(leads);
             String removed = cluster.other(leads);
             assertThat(change(leader, MemberChange.REMOVE, removed)).isEmpty();
-            leader.store().state().flush();
+            leader.replica().store().state().flush();
             cluster.disk(leads).setResidentReads(false);
 
             assertThat(change(leader, MemberChange.REMOVE, removed)).isEmpty();
@@ -290,7 +293,7 @@ public class MembersTest {
     /** What the cluster remembers of a node: see docs/formats/requests.md. */
     private static byte @Nullable [] remembered(ServedStore by, String node) throws Exception {
         StateMachine.Found row =
-                by.store().state().get(Frames.SYSTEM, ("\2" + node).getBytes(UTF_8), Long.MAX_VALUE, false);
+                by.replica().store().state().get(Frames.SYSTEM, ("\2" + node).getBytes(UTF_8), Long.MAX_VALUE, false);
         return row == null ? null : row.value();
     }
 

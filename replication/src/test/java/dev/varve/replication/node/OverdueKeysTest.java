@@ -29,15 +29,15 @@ class OverdueKeysTest {
     /** Reads as the service does. Returns the revision of the key, or 0. */
     private static long read(ServedStore node) throws Exception {
         CompletableFuture<@Nullable StoreException> current = new CompletableFuture<>();
-        node.awaitCurrent(Consistency.LINEARIZABLE, soon(), current::complete);
+        node.replica().awaitCurrent(Consistency.LINEARIZABLE, soon(), current::complete);
         assertThat(current.get()).isNull();
-        long now = node.overdue().latestMicros(Consistency.LINEARIZABLE);
-        if (node.overdue().needsTime(now)) {
+        long now = node.replica().overdue().latestMicros(Consistency.LINEARIZABLE);
+        if (node.replica().overdue().needsTime(now)) {
             CompletableFuture<@Nullable StoreException> logged = new CompletableFuture<>();
-            node.awaitTime(soon(), logged::complete);
+            node.replica().awaitTime(soon(), logged::complete);
             assertThat(logged.get()).isNull();
         }
-        return node.overdue().revision(node.store(), KEY, Consistency.LINEARIZABLE);
+        return node.replica().overdue().revision(node.replica().store(), KEY, Consistency.LINEARIZABLE);
     }
 
     private static long put(ServedStore node, Duration timeToLive) throws Exception {
@@ -63,18 +63,20 @@ class OverdueKeysTest {
             String leader = cluster.awaitLeader(null);
             String follower = cluster.other(leader);
             long revision = put(cluster.node(leader), Duration.ofHours(1));
-            long deadline =
-                    cluster.node(leader).timeMicros() + Duration.ofMinutes(50).toNanos() / 1000;
+            long deadline = cluster.node(leader).replica().timeMicros()
+                    + Duration.ofMinutes(50).toNanos() / 1000;
             cluster.stop(follower);
             cluster.start(follower);
             ServedStore node = cluster.node(follower);
-            InProcessCluster.until("it has the level", () -> node.overdue().areHidden());
+            InProcessCluster.until(
+                    "it has the level", () -> node.replica().overdue().areHidden());
 
-            assertThat(node.overdue().mayBeOverdue(deadline, Consistency.LINEARIZABLE))
+            assertThat(node.replica().overdue().mayBeOverdue(deadline, Consistency.LINEARIZABLE))
                     .isTrue();
-            assertThat(node.overdue().mayBeOverdue(deadline, Consistency.STALE)).isFalse();
+            assertThat(node.replica().overdue().mayBeOverdue(deadline, Consistency.STALE))
+                    .isFalse();
             assertThat(read(node)).isEqualTo(revision);
-            assertThat(node.overdue().mayBeOverdue(deadline, Consistency.LINEARIZABLE))
+            assertThat(node.replica().overdue().mayBeOverdue(deadline, Consistency.LINEARIZABLE))
                     .isFalse();
         }
     }

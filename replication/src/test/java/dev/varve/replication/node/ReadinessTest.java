@@ -28,11 +28,11 @@ class ReadinessTest {
 
             ServedStore node = cluster.node(follower);
             InProcessCluster.until("the follower is ready", () -> node.unready() == null);
-            assertThat(node.store().revision()).isGreaterThanOrEqualTo(missed);
+            assertThat(node.replica().store().revision()).isGreaterThanOrEqualTo(missed);
 
             do {
                 put(cluster.node(leader));
-            } while (node.lag() == 0);
+            } while (node.replica().lag() == 0);
             assertThat(node.unready()).isNull();
             cluster.setSyncMillis(follower, 0);
         }
@@ -46,9 +46,9 @@ class ReadinessTest {
 
             cluster.startUnready("n2");
             cluster.start("n3");
-            assertThat(cluster.node("n3").store().revision()).isGreaterThanOrEqualTo(written);
+            assertThat(cluster.node("n3").replica().store().revision()).isGreaterThanOrEqualTo(written);
             InProcessCluster.until("n2 is ready", () -> cluster.node("n2").unready() == null);
-            assertThat(cluster.node("n2").store().revision()).isGreaterThanOrEqualTo(written);
+            assertThat(cluster.node("n2").replica().store().revision()).isGreaterThanOrEqualTo(written);
         }
     }
 }

@@ -52,7 +52,7 @@ class StandaloneStoreTest {
 
     private static @Nullable StoreException require(ServedStore served, int level) {
         CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
-        served.requireLevel(level, Long.MAX_VALUE, done::complete);
+        served.replica().requireLevel(level, Long.MAX_VALUE, done::complete);
         return done.join();
     }
 
@@ -62,7 +62,7 @@ class StandaloneStoreTest {
             store.put(KEY, KEY);
         }
         try (ServedStore served = serve()) {
-            assertThat(served.store().state().clusterLevel()).isZero();
+            assertThat(served.replica().store().state().clusterLevel()).isZero();
 
             assertThat(require(served, ClusterLevel.USERS)).isNull();
         }
@@ -83,7 +83,7 @@ class StandaloneStoreTest {
     void aNewServerStartsAtTheHighestLevel() {
         try (ServedStore served = serve()) {
             assertThat(put(served, "first")).isPositive();
-            assertThat(served.store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
+            assertThat(served.replica().store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
         }
     }
 
@@ -91,7 +91,7 @@ class StandaloneStoreTest {
     private static long[] compute(ServedStore served, Operation... changes) {
         CompletableFuture<long[]> ended = new CompletableFuture<>();
         Command command = Commands.of(List.of(changes));
-        served.submit(command, Durability.MAJORITY, Long.MAX_VALUE, answered -> {
+        served.replica().submit(command, Durability.MAJORITY, Long.MAX_VALUE, answered -> {
             switch (answered) {
                 case Outcome.Committed(var _, List<Result> results) -> {
                     ended.complete(command.counters(results));
@@ -112,7 +112,8 @@ class StandaloneStoreTest {
     }
 
     private static void awaitEnd(ServedStore served, String key) {
-        InProcessCluster.until(key + " has ended", () -> served.store().get(key.getBytes(UTF_8)) == null);
+        InProcessCluster.until(
+                key + " has ended", () -> served.replica().store().get(key.getBytes(UTF_8)) == null);
     }
 
     @Test
@@ -122,7 +123,7 @@ class StandaloneStoreTest {
         }
         try (ServedStore served = serve()) {
             assertThat(compute(served, new Operation.Add(KEY, 1))).containsExactly(42);
-            assertThat(served.store().state().clusterLevel()).isEqualTo(ClusterLevel.DEADLINES);
+            assertThat(served.replica().store().state().clusterLevel()).isEqualTo(ClusterLevel.DEADLINES);
         }
     }
 
@@ -139,16 +140,16 @@ class StandaloneStoreTest {
             compute(served, expiring("soon", Duration.ofMillis(1)));
             machine.clock().advance(Duration.ofMillis(2));
             awaitEnd(served, "soon");
-            assertThat(served.store().get("a".getBytes(UTF_8))).isNotNull();
+            assertThat(served.replica().store().get("a".getBytes(UTF_8))).isNotNull();
 
             machine.clock().sleep(hour);
             awaitEnd(served, "a");
-            assertThat(served.store().get("b".getBytes(UTF_8))).isNotNull();
+            assertThat(served.replica().store().get("b".getBytes(UTF_8))).isNotNull();
         }
         machine.clock().setForward(hour.multipliedBy(3));
         try (ServedStore served = serve()) {
             awaitEnd(served, "b");
-            assertThat(served.store().get("c".getBytes(UTF_8))).isNotNull();
+            assertThat(served.replica().store().get("c".getBytes(UTF_8))).isNotNull();
         }
     }
 
@@ -162,15 +163,15 @@ class StandaloneStoreTest {
                 }
                 compute(served, changes);
             }
-            assertThat(served.store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
-            long revision = served.store().revision();
+            assertThat(served.replica().store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
+            long revision = served.replica().store().revision();
 
             machine.clock().advance(Duration.ofMinutes(2));
 
-            StateMachine state = served.store().state();
+            StateMachine state = served.replica().store().state();
             InProcessCluster.until(
                     "all have ended", () -> isEmpty(state, Frames.USER, 0) && isEmpty(state, Frames.SYSTEM, 4));
-            assertThat(served.store().revision() - revision)
+            assertThat(served.replica().store().revision() - revision)
                     .as("writes of at most 250 keys")
                     .isBetween(10L, 40L);
         }
@@ -202,24 +203,25 @@ class StandaloneStoreTest {
         byte[] name = value.getBytes(UTF_8);
         Command put = Commands.put(KEY, name);
         CompletableFuture<Long> revision = new CompletableFuture<>();
-        served.submit(put.named(RequestId.ofClient(name, put)), Durability.MAJORITY, Long.MAX_VALUE, answered -> {
-            switch (answered) {
-                case Outcome.Committed(long committed, var _) -> {
-                    revision.complete(committed);
-                }
-                case Outcome.ConditionFailed(int condition, var _) -> {
-                    revision.completeExceptionally(new AssertionError("condition " + condition));
-                }
-                case Outcome.Failed(StoreException failure) -> {
-                    revision.completeExceptionally(failure);
-                }
-            }
-        });
+        served.replica()
+                .submit(put.named(RequestId.ofClient(name, put)), Durability.MAJORITY, Long.MAX_VALUE, answered -> {
+                    switch (answered) {
+                        case Outcome.Committed(long committed, var _) -> {
+                            revision.complete(committed);
+                        }
+                        case Outcome.ConditionFailed(int condition, var _) -> {
+                            revision.completeExceptionally(new AssertionError("condition " + condition));
+                        }
+                        case Outcome.Failed(StoreException failure) -> {
+                            revision.completeExceptionally(failure);
+                        }
+                    }
+                });
         return revision.join();
     }
 
     private void assertThatItIs(ServedStore served, Instant expected) {
-        assertThat(Instant.EPOCH.plus(served.timeMicros(), ChronoUnit.MICROS))
+        assertThat(Instant.EPOCH.plus(served.replica().timeMicros(), ChronoUnit.MICROS))
                 .isCloseTo(expected, within(1, ChronoUnit.SECONDS));
     }
 
@@ -342,7 +344,7 @@ class StandaloneStoreTest {
     void anIdleStoreLogsTheTimeOnlyWhileSomethingMayExpire(boolean key) {
         try (ServedStore served = serve()) {
             put(served, "last");
-            StateMachine state = served.store().state();
+            StateMachine state = served.replica().store().state();
             machine.clock().advance(Duration.ofMinutes(2));
             assertThat(ClusterTime.isDue(state)).isFalse();
 
@@ -355,19 +357,20 @@ class StandaloneStoreTest {
             machine.clock().advance(Duration.ofMinutes(2));
             assertThat(ClusterTime.isDue(state)).isTrue();
 
-            long revision = served.store().revision();
+            long revision = served.replica().store().revision();
             write(served, new FrameEncoder(0));
             assertThat(ClusterTime.isDue(state)).isFalse();
-            assertThat(served.store().revision()).isEqualTo(revision);
+            assertThat(served.replica().store().revision()).isEqualTo(revision);
         }
         try (ServedStore served = serve()) {
-            assertThat(served.store().get(KEY)).isEqualTo("last".getBytes(UTF_8));
+            assertThat(served.replica().store().get(KEY)).isEqualTo("last".getBytes(UTF_8));
         }
     }
 
     private static void write(ServedStore served, FrameEncoder frames) {
         CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
-        served.store()
+        served.replica()
+                .store()
                 .writer()
                 .prepare(new WriteBatch(), frames, Durability.MAJORITY, (revision, failure) -> done.complete(failure))
                 .submit();

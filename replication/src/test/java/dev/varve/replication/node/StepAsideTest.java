@@ -64,20 +64,22 @@ class StepAsideTest {
             CountDownLatch applied = new CountDownLatch(1);
             CountDownLatch told = new CountDownLatch(1);
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-            cluster.node(leader).submit(Commands.put(KEY, new byte[1]), Durability.MAJORITY, deadline, answered -> {
-                switch (answered) {
-                    case Outcome.Committed _ -> {
-                        applied.countDown();
-                        try {
-                            told.await();
-                        } catch (InterruptedException e) {
-                            Thread.currentThread().interrupt();
+            cluster.node(leader)
+                    .replica()
+                    .submit(Commands.put(KEY, new byte[1]), Durability.MAJORITY, deadline, answered -> {
+                        switch (answered) {
+                            case Outcome.Committed _ -> {
+                                applied.countDown();
+                                try {
+                                    told.await();
+                                } catch (InterruptedException e) {
+                                    Thread.currentThread().interrupt();
+                                }
+                            }
+                            case Outcome.ConditionFailed _ -> {}
+                            case Outcome.Failed _ -> {}
                         }
-                    }
-                    case Outcome.ConditionFailed _ -> {}
-                    case Outcome.Failed _ -> {}
-                }
-            });
+                    });
             assertThat(applied.await(60, TimeUnit.SECONDS)).isTrue();
             cluster.node(leader).change(MemberChange.TRANSFER, next, Sender.ANONYMOUS, deadline, trouble -> {});
             InProcessCluster.until(

@@ -47,7 +47,7 @@ class ReplicaRepairTest {
 
     private static ReplicaDigests compare(ServedStore node) throws Exception {
         CompletableFuture<ReplicaDigests> compared = new CompletableFuture<>();
-        node.compare((digests, trouble) -> {
+        node.replica().compare((digests, trouble) -> {
             if (digests != null) {
                 compared.complete(digests);
             } else {
@@ -103,7 +103,7 @@ class ReplicaRepairTest {
             fill(cluster, 2);
             String leader = cluster.awaitLeader(null);
             for (String hurt : List.of(cluster.other(leader), leader)) {
-                Store store = cluster.node(hurt).store();
+                Store store = cluster.node(hurt).replica().store();
                 InProcessCluster.until(
                         "something is in tables", () -> store.stats().tables() > 0);
                 SimulatedDisk disk = cluster.disk(hurt).disk();
@@ -133,7 +133,7 @@ class ReplicaRepairTest {
             fill(cluster, 2);
             String leader = cluster.awaitLeader(null);
             for (String hurt : List.of(cluster.other(leader), leader)) {
-                Store store = cluster.node(hurt).store();
+                Store store = cluster.node(hurt).replica().store();
                 SimulatedDisk disk = cluster.disk(hurt).disk();
                 assertThat(flip(disk, ".log")).as("segments of " + hurt).isPositive();
                 awaitRepair(store);
@@ -161,7 +161,7 @@ class ReplicaRepairTest {
                     .orElseThrow();
             disk.flipBit(vote, 8 * 4100L);
             disk.flipBit(vote, 8 * 4620L);
-            Store store = cluster.node(hurt).store();
+            Store store = cluster.node(hurt).replica().store();
             assertThat(store.scrub().found()).isPositive();
             assertThat(store.scrubStatus().damages()).isEmpty();
             assertThat(store.scrubStatus().repaired()).isPositive();
@@ -179,22 +179,22 @@ class ReplicaRepairTest {
             String leader = cluster.awaitLeader(null);
             String hurt = cluster.other(leader);
             ServedStore node = cluster.node(hurt);
-            long revision = cluster.node(leader).store().revision();
+            long revision = cluster.node(leader).replica().store().revision();
             StoreException damage = new StoreException(StoreException.Kind.CORRUPTION, "it is damaged");
             for (int i = 0; i < 20; i++) {
-                Lookup found = node.readElsewhere(key(i), revision, damage);
+                Lookup found = node.replica().readElsewhere(key(i), revision, damage);
                 Entry entry = Objects.requireNonNull(found.entry());
                 assertThat(entry.value()).isEqualTo(value(i, 1));
                 assertThat(new KeyVersion(entry.revision(), found.deadlineMicros()))
-                        .isEqualTo(cluster.node(leader).store().keyVersion(key(i)));
+                        .isEqualTo(cluster.node(leader).replica().store().keyVersion(key(i)));
             }
-            assertThat(node.readElsewhere("nothing".getBytes(UTF_8), revision, damage))
+            assertThat(node.replica().readElsewhere("nothing".getBytes(UTF_8), revision, damage))
                     .isEqualTo(Lookup.ABSENT);
-            assertThatThrownBy(() -> node.readElsewhere(key(1), revision + 1_000, damage))
+            assertThatThrownBy(() -> node.replica().readElsewhere(key(1), revision + 1_000, damage))
                     .as("nobody has a revision that is yet to come")
                     .isSameAs(damage);
             InProcessCluster.NAMES.stream().filter(name -> !name.equals(hurt)).forEach(cluster::stop);
-            assertThatThrownBy(() -> node.readElsewhere(key(1), revision, damage))
+            assertThatThrownBy(() -> node.replica().readElsewhere(key(1), revision, damage))
                     .isSameAs(damage);
         }
     }
@@ -223,7 +223,7 @@ class ReplicaRepairTest {
             for (String name : InProcessCluster.NAMES) {
                 InProcessCluster.until(
                         "nothing is kept for others",
-                        () -> cluster.node(name).store().stats().openSnapshots() == 0);
+                        () -> cluster.node(name).replica().store().stats().openSnapshots() == 0);
             }
         }
     }

@@ -15,7 +15,6 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -114,15 +113,15 @@ class ScanCursorsTest {
             RaftTransport b = network.start("b");
             PeerStatusTable statuses = new PeerStatusTable(
                     a, Set.of("b"), (node, member, address) -> {}, "", Ticker.system(), () -> status);
-            new CursorQuestions(b, () -> members, statuses, Ticker.system()).answer(given);
-            CallHandler answer = Objects.requireNonNull(b.handler(MessageIds.CURSOR));
+            new CursorQuestions(b, () -> members, () -> statuses, Ticker.system()).answer(given);
+            CallHandler answer = Peers.handler(b, MessageIds.CURSOR);
             b.handle(MessageIds.CURSOR, (from, body, reply) -> {
                 questions.incrementAndGet();
                 answer.handle(from, body, reply);
             });
             var _ = new PeerStatusTable(b, Set.of(), (node, member, address) -> {}, "", Ticker.system(), () -> status);
 
-            CursorQuestions others = new CursorQuestions(a, () -> members, statuses, Ticker.system());
+            CursorQuestions others = new CursorQuestions(a, () -> members, () -> statuses, Ticker.system());
             ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
             CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
             asking.find(

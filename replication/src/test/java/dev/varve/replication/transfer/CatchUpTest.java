@@ -8,12 +8,14 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.varve.commands.Consistency;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.messages.Commands;
+import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.MembersTest;
-import dev.varve.replication.node.RestartingNode;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
@@ -35,9 +37,12 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -81,11 +86,11 @@ class CatchUpTest {
 
     private static long firstIndex(InProcessCluster cluster) {
         String leader = cluster.awaitLeader(null);
-        return cluster.node(leader).store().state().log().firstIndex();
+        return cluster.node(leader).replica().store().state().log().firstIndex();
     }
 
     private static long lastIndex(InProcessCluster cluster, String node) {
-        return cluster.node(node).store().state().log().lastIndex();
+        return cluster.node(node).replica().store().state().log().lastIndex();
     }
 
     private static List<String> contents(Store store) {
@@ -104,10 +109,10 @@ class CatchUpTest {
         InProcessCluster.until(node + " has what the leader has", () -> {
             try {
                 return cluster.node(node).unready() == null
-                        && cluster.node(node).store().revision()
-                                == cluster.node(leader).store().revision()
-                        && contents(cluster.node(node).store())
-                                .equals(contents(cluster.node(leader).store()));
+                        && cluster.node(node).replica().store().revision()
+                                == cluster.node(leader).replica().store().revision()
+                        && contents(cluster.node(node).replica().store())
+                                .equals(contents(cluster.node(leader).replica().store()));
             } catch (StoreException e) {
                 return false; // It is being put on another store.
             }
@@ -125,7 +130,7 @@ class CatchUpTest {
             putMany(cluster, 100);
             for (String other : InProcessCluster.NAMES) {
                 if (!other.equals(away)) {
-                    cluster.node(other).store().state().flush();
+                    cluster.node(other).replica().store().state().flush();
                     cluster.stop(other);
                     cluster.start(other);
                 }
@@ -152,13 +157,15 @@ class CatchUpTest {
             String leader = cluster.awaitLeader(null);
             String away = cluster.other(leader);
             put(cluster.node(leader), "first", new byte[] {1});
-            String member = cluster.node(away).store().nodeId();
+            String member = cluster.node(away).replica().store().nodeId();
             leaveBehind(cluster, away, leader);
 
             cluster.start(away);
 
             awaitSame(cluster, away);
-            assertThat(cluster.node(away).store().nodeId()).as("the member").isEqualTo(member);
+            assertThat(cluster.node(away).replica().store().nodeId())
+                    .as("the member")
+                    .isEqualTo(member);
             assertThat(cluster.node(away).fetchedBytes()).isGreaterThan(200L * VALUE_BYTES);
             assertThat(cluster.disk(away).list(InProcessCluster.DATA)).doesNotContain("incoming");
             InProcessCluster.until("what was offered is dropped", () -> isGone(cluster, leader, "held/transfer"));
@@ -173,6 +180,36 @@ class CatchUpTest {
             assertThat(put(cluster.node(third), "with all", new byte[] {3})).isGreaterThan(written);
             awaitSame(cluster, away);
             awaitSame(cluster, third);
+        }
+    }
+
+    @Test
+    void theConnectionsStayOpenWhileACheckpointIsInstalled() throws Exception {
+        try (InProcessCluster cluster = shortLogs()) {
+            String leader = cluster.awaitLeader(null);
+            String away = cluster.other(leader);
+            leaveBehind(cluster, away, leader);
+            AtomicBoolean held = new AtomicBoolean(true);
+            failReads(cluster, leader, call -> held.get());
+            cluster.startUnready(away);
+            InProcessCluster.until(
+                    "all nodes are connected",
+                    () -> InProcessCluster.NAMES.stream()
+                            .allMatch(name -> cluster.connectionsTo(name).size() == 2));
+            List<Set<Object>> connections =
+                    InProcessCluster.NAMES.stream().map(cluster::connectionsTo).toList();
+            Replica before = cluster.node(away).replica();
+
+            held.set(false);
+            awaitSame(cluster, away);
+            put(cluster.node(away), "afterwards", new byte[] {1});
+
+            assertThat(cluster.node(away).replica()).isNotSameAs(before);
+            assertThat(InProcessCluster.NAMES.stream().map(cluster::connectionsTo))
+                    .isEqualTo(connections);
+            CompletableFuture<@Nullable StoreException> refusal = new CompletableFuture<>();
+            before.awaitCurrent(Consistency.STALE, Long.MAX_VALUE, refusal::complete);
+            assertThat(refusal.getNow(null)).hasMessageContaining("checkpoint");
         }
     }
 
@@ -211,7 +248,7 @@ class CatchUpTest {
         try (InProcessCluster cluster = shortLogs()) {
             String leader = cluster.awaitLeader(null);
             String wiped = cluster.other(leader);
-            String member = cluster.node(wiped).store().nodeId();
+            String member = cluster.node(wiped).replica().store().nodeId();
             cluster.stop(wiped);
             outrun(cluster, leader, 1);
             cluster.wipe(wiped);
@@ -219,7 +256,7 @@ class CatchUpTest {
             cluster.start(wiped);
 
             awaitSame(cluster, wiped);
-            assertThat(cluster.node(wiped).store().nodeId())
+            assertThat(cluster.node(wiped).replica().store().nodeId())
                     .as("another member")
                     .isNotEqualTo(member);
             cluster.stop(cluster.other(leader, wiped));
@@ -282,8 +319,8 @@ class CatchUpTest {
                                     && each.reachable()
                                     && each.trouble().contains("brought up to date")));
             // The leader now has a newer checkpoint than the one that it offers. The log has the entries between them.
-            cluster.node(leader).store().state().flush();
-            RestartingNode before = cluster.node(away);
+            cluster.node(leader).replica().store().state().flush();
+            ClusterNode before = cluster.node(away);
             cluster.stop(away);
             long first =
                     before.fetchedBytes(); // Not earlier: what was read on the leader may still have been on its way.
@@ -400,9 +437,13 @@ class CatchUpTest {
             }
             InProcessCluster.until(
                     "it has all",
-                    () -> cluster.node(away).store().revision()
-                            == cluster.node(leader).store().revision());
-            cluster.node(away).store().state().flush(); // What is visible after a restart that hears of no leader.
+                    () -> cluster.node(away).replica().store().revision()
+                            == cluster.node(leader).replica().store().revision());
+            cluster.node(away)
+                    .replica()
+                    .store()
+                    .state()
+                    .flush(); // What is visible after a restart that hears of no leader.
             long last = lastIndex(cluster, away);
             cluster.stop(away);
             outrun(cluster, leader, last);
@@ -412,7 +453,7 @@ class CatchUpTest {
             InProcessCluster.until(
                     "it is behind",
                     () -> String.valueOf(cluster.node(away).unready()).contains("brought up to date"));
-            Store old = cluster.node(away).store();
+            Store old = cluster.node(away).replica().store();
             Snapshot snapshot = old.snapshot();
             Cursor cursor = snapshot.range(KeyRange.all(), Order.ASCENDING);
             assertThat(snapshot.get("key 5".getBytes(UTF_8))).isEqualTo(before);
@@ -421,7 +462,7 @@ class CatchUpTest {
             held.set(false);
             awaitSame(cluster, away);
 
-            assertThat(cluster.node(away).store()).isNotSameAs(old);
+            assertThat(cluster.node(away).replica().store()).isNotSameAs(old);
             assertThatThrownBy(() -> snapshot.get("key 5".getBytes(UTF_8)))
                     .isInstanceOfSatisfying(
                             StoreException.class, e -> assertThat(e.kind()).isEqualTo(StoreException.Kind.CLOSED));
@@ -448,7 +489,7 @@ class CatchUpTest {
         try (InProcessCluster cluster = shortLogs()) {
             String leader = cluster.awaitLeader(null);
             String damaged = cluster.other(leader);
-            String member = cluster.node(damaged).store().nodeId();
+            String member = cluster.node(damaged).replica().store().nodeId();
             outrun(cluster, leader, 1);
             cluster.stop(damaged);
             damageManifest(cluster, damaged);
@@ -460,7 +501,7 @@ class CatchUpTest {
             cluster.start(damaged);
 
             awaitSame(cluster, damaged);
-            String second = cluster.node(damaged).store().nodeId();
+            String second = cluster.node(damaged).replica().store().nodeId();
             assertThat(second).isNotEqualTo(member);
             cluster.stop(damaged);
             cluster.disk(damaged).delete(InProcessCluster.DATA.resolve("0000000000000000.vote"));
@@ -468,7 +509,7 @@ class CatchUpTest {
             cluster.start(damaged);
 
             awaitSame(cluster, damaged);
-            assertThat(cluster.node(damaged).store().nodeId()).isNotEqualTo(second);
+            assertThat(cluster.node(damaged).replica().store().nodeId()).isNotEqualTo(second);
         }
     }
 
@@ -478,7 +519,7 @@ class CatchUpTest {
             String leader = cluster.awaitLeader(null);
             String rebuilt = cluster.other(leader);
             String third = cluster.other(leader, rebuilt);
-            String member = cluster.node(rebuilt).store().nodeId();
+            String member = cluster.node(rebuilt).replica().store().nodeId();
             outrun(cluster, leader, 1);
             cluster.stop(third);
             InProcessCluster.until(
@@ -504,7 +545,7 @@ class CatchUpTest {
 
             InProcessCluster.until(
                     "it is another member",
-                    () -> !cluster.node(rebuilt).store().nodeId().equals(member));
+                    () -> !cluster.node(rebuilt).replica().store().nodeId().equals(member));
             assertThat(lacking).as("it could be started at once").isFalse();
             awaitSame(cluster, rebuilt);
             assertThat(put(cluster.node(rebuilt), "through it", new byte[] {1})).isPositive();

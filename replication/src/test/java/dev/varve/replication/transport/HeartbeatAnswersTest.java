@@ -105,6 +105,6 @@ class HeartbeatAnswersTest {
     }
 
     private static void start(Peers peers, String peer) throws IOException {
-        peers.start(peer).server().registerProcessor(new Voter(peer.equals("b")));
+        peers.start(peer).handle(new Voter(peer.equals("b")));
     }
 }

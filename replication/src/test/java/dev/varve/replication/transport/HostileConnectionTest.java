@@ -29,7 +29,7 @@ class HostileConnectionTest {
     void start() throws Exception {
         node = peers.start("b", new TransportOptions(64 << 10, 16, 1 << 20, 3, 2000));
         echo = Echo.answering();
-        node.server().registerProcessor(echo);
+        node.handle(echo);
     }
 
     @AfterEach

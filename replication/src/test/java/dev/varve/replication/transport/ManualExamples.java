@@ -18,7 +18,7 @@ final class ManualExamples {
                 new InetSocketAddress("10.0.0.1", 7000),
                 TransportOptions.defaults(),
                 ticker);
-        transport.server().registerProcessor(processor); // one of JRaft's processors
+        transport.handle(processor); // one of JRaft's processors
         // @end
     }
 }

@@ -12,6 +12,8 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -130,5 +132,16 @@ public final class Peers implements Closeable {
         for (Closeable each : open) {
             each.close();
         }
+    }
+
+    /** Returns the handler that a transport has for a message. */
+    public static CallHandler handler(RaftTransport transport, int number) {
+        return Objects.requireNonNull(transport.handlers.get(number));
+    }
+
+    /** Returns the open connections that other nodes have made to a transport. */
+    public static Set<Object> connections(RaftTransport transport) {
+        return Set.copyOf(CompletableFuture.supplyAsync(transport.network.server::identified, transport.network.loop)
+                .join());
     }
 }

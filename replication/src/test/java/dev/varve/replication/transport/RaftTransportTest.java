@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -48,10 +49,30 @@ class RaftTransportTest {
     @Test
     void aCallIsAnswered() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
-        peers.start("b").server().registerProcessor(Echo.answering());
+        peers.start("b").handle(Echo.answering());
 
         assertThat(Peers.call(client, "b", 42, LONG_MILLIS)).isEqualTo(42);
         assertThat(client.checkConnection(Peers.endpoint("b"))).isTrue();
+    }
+
+    @Test
+    void aChildFailsItsOpenCallsAndLeavesTheConnectionToTheNextOne() throws Exception {
+        NettyRpcClient client = peers.client(peers.start("a"));
+        RaftTransport node = peers.start("b");
+        RaftTransport first = node.child();
+        Echo silent = Echo.holding();
+        first.handle(silent);
+        CompletableFuture<Object> open = Peers.callAsync(client, "b", Peers.ping(1), 10 * LONG_MILLIS);
+        var _ = silent.held.take();
+        Set<Object> connections = Peers.connections(node);
+
+        first.close();
+        assertThatThrownBy(open::get).hasMessageContaining("has closed its replica");
+        node.child().handle(Echo.answering());
+
+        assertThat(Peers.call(client, "b", 2, LONG_MILLIS)).isEqualTo(2);
+        assertThat(silent.seen).containsExactly(1L);
+        assertThat(Peers.connections(node)).hasSize(1).isEqualTo(connections);
     }
 
     @Test
@@ -69,17 +90,15 @@ class RaftTransportTest {
     void whoWaitsForAnAnswerNeedsNoWorker() throws Exception {
         RaftTransport transport = peers.start("a");
         NettyRpcClient client = peers.client(transport);
-        peers.start("b").server().registerProcessor(Echo.answering());
+        peers.start("b").handle(Echo.answering());
         CountDownLatch busy = new CountDownLatch(1);
-        transport
-                .workers()
-                .forEach(worker -> worker.execute(() -> {
-                    try {
-                        busy.await();
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                }));
+        transport.network.workers.forEach(worker -> worker.execute(() -> {
+            try {
+                busy.await();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }));
         try {
             assertThat(Peers.call(client, "b", 42, LONG_MILLIS)).isEqualTo(42);
         } finally {
@@ -91,7 +110,7 @@ class RaftTransportTest {
     void aLargeMessageArrivesAsItIs() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         Appends appends = new Appends(Runnable::run);
-        peers.start("b").server().registerProcessor(appends);
+        peers.start("b").handle(appends);
         byte[] data = new byte[8 << 20];
         new Random(1).nextBytes(data);
 
@@ -107,7 +126,7 @@ class RaftTransportTest {
     void requestsOfOneCallerAreHandedOverInTheirOrder() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         Appends appends = new Appends(Runnable::run);
-        peers.start("b").server().registerProcessor(appends);
+        peers.start("b").handle(appends);
 
         List<CompletableFuture<Object>> answers = new ArrayList<>();
         for (int term = 1; term <= 500; term++) {
@@ -127,7 +146,7 @@ class RaftTransportTest {
     void aCallWithoutAnAnswerTimesOut() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         Echo echo = Echo.holding();
-        peers.start("b").server().registerProcessor(echo);
+        peers.start("b").handle(echo);
 
         assertThatThrownBy(() -> Peers.call(client, "b", 1, 50))
                 .isInstanceOf(InvokeTimeoutException.class)
@@ -154,7 +173,7 @@ class RaftTransportTest {
                         .hasMessageStartingWith("there is no connection to b");
             }
         }
-        peers.start("b").server().registerProcessor(Echo.answering());
+        peers.start("b").handle(Echo.answering());
         assertThat(Peers.callUntilAnswered(client, "b", 42, LONG_MILLIS)).isEqualTo(42);
     }
 
@@ -162,7 +181,7 @@ class RaftTransportTest {
     void aConnectionThatHasGoneDeadWithoutAnEndIsReplaced() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         RaftTransport target = peers.start("b");
-        target.server().registerProcessor(Echo.answering());
+        target.handle(Echo.answering());
         try (FaultProxy between = new FaultProxy(target.address(), Framing.NONE, new SplittableRandom(1))) {
             peers.move("b", between.address());
             assertThat(Peers.call(client, "b", 1, LONG_MILLIS)).isEqualTo(1);
@@ -178,7 +197,7 @@ class RaftTransportTest {
         NettyRpcClient client = peers.client(peers.start("a"));
         RaftTransport first = peers.start("b");
         Echo echo = Echo.holding();
-        first.server().registerProcessor(echo);
+        first.handle(echo);
         CompletableFuture<Object> underWay = Peers.callAsync(client, "b", Peers.ping(1), LONG_MILLIS);
         echo.held.take();
 
@@ -190,7 +209,7 @@ class RaftTransportTest {
         assertThatThrownBy(() -> Peers.call(client, "b", 2, LONG_MILLIS)).isInstanceOf(RemotingException.class);
         assertThat(client.checkConnection(Peers.endpoint("b"), true)).isFalse();
 
-        peers.start("b").server().registerProcessor(Echo.answering());
+        peers.start("b").handle(Echo.answering());
 
         assertThat(Peers.callUntilAnswered(client, "b", 3, LONG_MILLIS)).isEqualTo(3);
     }
@@ -223,7 +242,7 @@ class RaftTransportTest {
     void aNodeAtTheAddressOfAnotherRefusesItsCalls() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         RaftTransport c = peers.start("c");
-        c.server().registerProcessor(Echo.answering());
+        c.handle(Echo.answering());
         peers.move("b", c.address());
 
         assertThatThrownBy(() -> Peers.call(client, "b", 1, LONG_MILLIS))
@@ -251,7 +270,7 @@ class RaftTransportTest {
     void moreCallsThanTheLimitFailAtOnce() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a", options(4, 15_000)));
         Echo echo = Echo.holding();
-        peers.start("b").server().registerProcessor(echo);
+        peers.start("b").handle(echo);
         List<CompletableFuture<Object>> taken = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
             taken.add(Peers.callAsync(client, "b", Peers.ping(i), LONG_MILLIS));
@@ -286,8 +305,7 @@ class RaftTransportTest {
             }
         });
         peers.start("b", new TransportOptions(16 << 20, maxCallsInFlight, maxPendingBytes, 16, 15_000))
-                .server()
-                .registerProcessor(appends);
+                .handle(appends);
         List<CompletableFuture<Object>> answers = new ArrayList<>();
         for (int i = 1; i <= 100; i++) {
             answers.add(Peers.callAsync(client, "b", append(i, new byte[256 << 10]), LONG_MILLIS));
@@ -314,7 +332,7 @@ class RaftTransportTest {
     @Test
     void aMessageOverTheLimitIsNotEvenSent() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a", new TransportOptions(64 << 10, 16, 1 << 20, 4, 1000)));
-        peers.start("b").server().registerProcessor(Echo.answering());
+        peers.start("b").handle(Echo.answering());
 
         assertThatThrownBy(() -> client.invokeSync(Peers.endpoint("b"), append(1, new byte[64 << 10]), LONG_MILLIS))
                 .hasMessageContaining("exceeds the limit of 65536 (maxFrameBytes)");
@@ -325,7 +343,7 @@ class RaftTransportTest {
     void listenersHearOfTheOldConnectionsEndBeforeTheNewOneIsUsed() throws Exception {
         List<String> events = new CopyOnWriteArrayList<>();
         RaftTransport b = peers.start("b");
-        b.server().registerConnectionClosedEventListener((address, connection) -> events.add("closed"));
+        b.closedListeners.add((address, connection) -> events.add("closed"));
         Appends appends = new Appends(Runnable::run) {
             @Override
             public void handleRequest(RpcContext context, AppendEntriesRequest request) {
@@ -333,7 +351,7 @@ class RaftTransportTest {
                 super.handleRequest(context, request);
             }
         };
-        b.server().registerProcessor(appends);
+        b.handle(appends);
         NettyRpcClient before = peers.client(peers.start("a"));
         before.invokeSync(Peers.endpoint("b"), append(1, new byte[1]), LONG_MILLIS);
 
@@ -348,7 +366,7 @@ class RaftTransportTest {
     @Test
     void twoMembersOfOneNameDoNotEndEachOthersConnections() throws Exception {
         RaftTransport b = peers.start("b");
-        b.server().registerProcessor(Echo.answering());
+        b.handle(Echo.answering());
         List<String> ended = new CopyOnWriteArrayList<>();
         b.onDisconnect(ended::add);
         List<NettyRpcClient> clients = new ArrayList<>();

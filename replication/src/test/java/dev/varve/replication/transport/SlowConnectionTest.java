@@ -40,7 +40,7 @@ class SlowConnectionTest {
 
     private FaultProxy slowWayTo(TransportSecurity security, int connectMillis) throws IOException {
         RaftTransport b = start("b", security, connectMillis);
-        b.server().registerProcessor(Echo.answering());
+        b.handle(Echo.answering());
         FaultProxy proxy = new FaultProxy(b.address(), Framing.NONE, new SplittableRandom(1));
         proxy.set(Conditions.delayed(TimeUnit.MILLISECONDS.toNanos(DELAY_MILLIS), 0));
         return proxy;

@@ -48,7 +48,7 @@ class TransportSecurityTest {
      */
     private @Nullable String call(TransportSecurity ofA, TransportSecurity ofB) throws Exception {
         RaftTransport b = peers.start("b", ofB);
-        b.server().registerProcessor(echo);
+        b.handle(echo);
         String asked = ask(b, ofA);
         NettyRpcClient client = peers.client(peers.start("a", ofA));
         try {
@@ -133,7 +133,7 @@ class TransportSecurityTest {
     @Test
     void whoDoesNotProveTheSecretLearnsNothing() throws Exception {
         RaftTransport b = peers.start("b", secret(SECRET));
-        b.server().registerProcessor(echo);
+        b.handle(echo);
         Hello hello = new Hello("", "a", "b").withToken(ByteString.copyFrom(new byte[ClusterSecret.BYTES]));
         for (MessageKind kind : new MessageKind[] {MessageKind.PROOF, MessageKind.REQUEST, MessageKind.HELLO}) {
             try (Stranger stranger = Stranger.connected(b.address())) {
@@ -199,7 +199,7 @@ class TransportSecurityTest {
         Authority authority = new Authority();
         assertThat(call(authority.of("a"), authority.of("b"))).isNull();
         RaftTransport c = peers.start("c", authority.trusting(authority, "c", authority.signAlternatives("x", "c")));
-        c.server().registerProcessor(echo);
+        c.handle(echo);
         NettyRpcClient client = peers.client(peers.start("d", authority.of("d")));
         assertThat(Peers.call(client, "c", 8, PATIENCE_MILLIS)).isEqualTo(8);
     }

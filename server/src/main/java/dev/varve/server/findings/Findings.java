@@ -241,7 +241,7 @@ public final class Findings {
 
     private FindingsReport checkThisNode() {
         String node = served.view().node();
-        Store store = served.store();
+        Store store = served.replica().store();
         List<Finding> found = new ArrayList<>(StoreChecks.health(node, store.health()));
         found.addAll(StoreChecks.damage(
                 node, options.cluster() != null, admin.damage().places()));

@@ -73,9 +73,10 @@ public final class VitalsReader {
         ClusterView view = served.view();
         boolean leads = view.cluster() == null || view.node().equals(view.leader());
         vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
-        vitals.gauges().put(HistorySeries.LAG, (double) Math.max(0, served.lag()));
+        vitals.gauges()
+                .put(HistorySeries.LAG, (double) Math.max(0, served.replica().lag()));
         vitals.silentLags().putAll(SilentLags.of(view));
-        Store store = served.store();
+        Store store = served.replica().store();
         StoreStats known = stats;
         if (known == null || known.revision() != store.revision() || vitals.nanos() - statsNanos >= IDLE_STATS_NANOS) {
             known = store.stats();

@@ -2,6 +2,7 @@ package dev.varve.server.metrics;
 
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.backup.BackupService;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
@@ -71,9 +72,10 @@ public final class MetricsPage {
         metrics.addAll(RequestMetrics.collect(loops));
         metrics.addAll(ProtocolMetrics.collect(loops));
         metrics.addAll(syncs.collect());
-        metrics.addAll(StoreMetrics.collect(served.store()));
-        metrics.addAll(ClusterMetrics.collect(served.view(), served.lastCompared()));
-        metrics.addAll(SequencerMetrics.collect(served.sequencerStats()));
+        Replica replica = served.replica();
+        metrics.addAll(StoreMetrics.collect(replica.store()));
+        metrics.addAll(ClusterMetrics.collect(served.view(), replica.lastCompared()));
+        metrics.addAll(SequencerMetrics.collect(replica.sequencerStats()));
         metrics.addAll(SecretMetrics.collect(served.users().known()));
         metrics.addAll(BackupMetrics.collect(backups.overview()));
         metrics.addAll(Snapshots.gauges(gauges));

@@ -50,7 +50,8 @@ public final class Traffic {
 
     void addSlow(RequestFacts request, Span span, ClientWaits waits) {
         ServedStore store = served;
-        NodeWaits node = store == null ? NodeWaits.NONE : NodeWaits.of(store, span.beganNanos(), span.endNanos());
+        NodeWaits node =
+                store == null ? NodeWaits.NONE : NodeWaits.of(store.replica(), span.beganNanos(), span.endNanos());
         slow.add(request, span, Stages.of(span, request.access(), waits, node), pauses.during(span));
     }
 }

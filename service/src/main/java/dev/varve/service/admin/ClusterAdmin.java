@@ -4,6 +4,7 @@ import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -78,7 +79,8 @@ public final class ClusterAdmin {
     /** The cluster time of the last write in the last checkpoint of this node, in microseconds since 1970. */
     public long checkpointMicros() {
         try {
-            return Math.max(served.checkpointMicros(), 1000 * served.store().createdMillis());
+            Replica replica = served.replica();
+            return Math.max(replica.checkpointMicros(), 1000 * replica.store().createdMillis());
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
         }
@@ -95,7 +97,7 @@ public final class ClusterAdmin {
     /** Returns the state of the log, or null while another store replaces this one. */
     public @Nullable LogStatus logStatus() {
         try {
-            Store store = served.store();
+            Store store = served.replica().store();
             StoreStats stats = store.stats();
             boolean takesWrites = store.health().state() == Health.State.OK;
             return new LogStatus(takesWrites, stats.logBytes(), stats.pendingBytes(), checkpointMicros());
@@ -173,18 +175,18 @@ public final class ClusterAdmin {
     /** Compares what the replicas hold; afterwards {@link #lastComparison} has the result. */
     public void compare(Caller caller, Consumer<@Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        served.compare((digests, failure) -> callback.accept(of(failure)));
+        served.replica().compare((digests, failure) -> callback.accept(of(failure)));
     }
 
     /** The result of the last comparison by this node; {@link ReplicaComparison#NONE} if there was none. */
     public ReplicaComparison lastComparison() {
-        var digests = served.lastCompared();
+        var digests = served.replica().lastCompared();
         return digests == null ? ReplicaComparison.NONE : Statuses.of(digests);
     }
 
     private Store store() {
         try {
-            return served.store();
+            return served.replica().store();
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
         }

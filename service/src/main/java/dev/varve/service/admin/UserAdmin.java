@@ -212,7 +212,7 @@ public final class UserAdmin {
     /** Makes a change, once all nodes have a version that understands it. */
     private static void change(
             ServedStore served, UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
-        served.requireLevel(change.level(), deadlineNanos, failure -> {
+        served.replica().requireLevel(change.level(), deadlineNanos, failure -> {
             if (failure == null) {
                 served.users().change(change, sender, deadlineNanos, callback);
             } else {

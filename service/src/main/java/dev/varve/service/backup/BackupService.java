@@ -59,7 +59,7 @@ public final class BackupService {
      */
     public CompletableFuture<BackupHold> hold(Caller caller, boolean stale, long bytesPerSecond, long deadlineNanos) {
         caller.require(Permission.BACKUP);
-        Supplier<BackupHold> hold = () -> holds.add(served.store().state(), rate.pace(bytesPerSecond));
+        Supplier<BackupHold> hold = () -> holds.add(served.replica().store().state(), rate.pace(bytesPerSecond));
         CompletableFuture<BackupHold> audited = new CompletableFuture<>();
         var _ = (stale ? onPool(hold) : whenCurrent(deadlineNanos, hold)).whenComplete((made, failure) -> {
             audit.done(caller, "backup-hold", made == null ? "" : made.id(), (ServiceException) failure);
@@ -94,7 +94,7 @@ public final class BackupService {
         long wallMicros = environment.wallMicros();
         return whenCurrent(deadlineNanos, () -> {
             requireLeader();
-            return ArchiveLog.read(served.store(), caller.name(), from, wallMicros);
+            return ArchiveLog.read(served.replica().store(), caller.name(), from, wallMicros);
         });
     }
 
@@ -115,7 +115,7 @@ public final class BackupService {
         journal.repositories().report(caller.name(), report);
         ClusterView view = served.view();
         if (report.progress().archive() != null && !view.node().equals(view.leader())) {
-            served.store().state().log().archives().expect();
+            served.replica().store().state().log().archives().expect();
         }
     }
 
@@ -170,7 +170,7 @@ public final class BackupService {
     /** Runs work that may wait for the disk, after a linearizable read. */
     private <T> CompletableFuture<T> whenCurrent(long deadlineNanos, Supplier<T> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        served.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) {
                 begin(work, result);
             } else {

@@ -29,10 +29,10 @@ final class SpaceCount implements AutoCloseable {
 
     SpaceCount(ServedStore served, byte[] prefix, SpaceTally tally) {
         this.served = served;
-        this.store = served.store();
+        this.store = served.replica().store();
         this.range = KeyRange.prefix(prefix);
         this.tally = tally;
-        try (Snapshot now = served.overdue().snapshot(store, Consistency.STALE)) {
+        try (Snapshot now = served.replica().overdue().snapshot(store, Consistency.STALE)) {
             this.exact = StoredKeys.of(now).keys(range, Order.ASCENDING, false);
         }
     }
@@ -50,8 +50,8 @@ final class SpaceCount implements AutoCloseable {
             if (!tally.wantsExact()) {
                 exact.close();
                 tally.beginSample();
-                sample =
-                        store.state().sample(key, range.end(), served.overdue().latestMicros(Consistency.STALE), tally);
+                sample = store.state()
+                        .sample(key, range.end(), served.replica().overdue().latestMicros(Consistency.STALE), tally);
                 return true;
             }
             long bytes = exact.isHead() ? Head.decode(exact.value()).storedBytes() : exact.valueLength();

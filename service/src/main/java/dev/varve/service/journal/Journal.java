@@ -119,13 +119,13 @@ public final class Journal implements AutoCloseable {
 
     /** Records the start of the node, and begins to save and to fetch. Called once, when the store is open. */
     public void start(ServedStore served, Questions questions) {
-        long incarnation = served.store().incarnation();
+        long incarnation = served.replica().store().incarnation();
         if (found != null && found.incarnation() != incarnation) {
             repositories.clear();
         }
-        events.nameNode(served.store().nodeId());
+        events.nameNode(served.replica().store().nodeId());
         events.started(found == null ? State.NEVER_STARTED : found.state());
-        Node started = new Node(served, questions, incarnation, served.lag() >= 0);
+        Node started = new Node(served, questions, incarnation, served.replica().lag() >= 0);
         node = started;
         save(started, State.RUNNING);
         questions.answer(Questions.Topic.JOURNAL, question -> CompletableFuture.completedFuture(answer(question)));

@@ -99,10 +99,11 @@ final class LogFollower implements AutoCloseable {
      * @param task receives null, or why no leader has confirmed that in time
      */
     void whenCurrent(long withinNanos, Consumer<@Nullable ServiceException> task) {
-        served.awaitCurrent(
-                Consistency.LINEARIZABLE,
-                served.nanos() + withinNanos,
-                failure -> execute(() -> task.accept(failure == null ? null : ServiceException.of(failure))));
+        served.replica()
+                .awaitCurrent(
+                        Consistency.LINEARIZABLE,
+                        served.nanos() + withinNanos,
+                        failure -> execute(() -> task.accept(failure == null ? null : ServiceException.of(failure))));
     }
 
     /** The revision up to which the listener has got all writes; 0 while the log cannot be read. For the thread. */
@@ -146,7 +147,7 @@ final class LogFollower implements AutoCloseable {
             Store followed = store;
             Changes reader = changes;
             if (followed == null || reader == null) {
-                followed = served.store();
+                followed = served.replica().store();
                 reader = followed.changes(followed.revision());
                 store = followed;
                 changes = reader;

@@ -43,7 +43,7 @@ final class LeaderContact {
 
     /** Returns whether there are other nodes whose writes this one can miss. */
     boolean isNeeded() {
-        return !served.isCurrent(Consistency.LINEARIZABLE);
+        return !served.replica().isCurrent(Consistency.LINEARIZABLE);
     }
 
     /**
@@ -53,7 +53,7 @@ final class LeaderContact {
      */
     void confirm(long nowNanos, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         long waitNanos = Math.min(deadlineNanos - nowNanos, OPEN_NANOS_MAX);
-        served.awaitCurrent(Consistency.LINEARIZABLE, nowNanos + waitNanos, callback);
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, nowNanos + waitNanos, callback);
     }
 
     /**
@@ -68,7 +68,7 @@ final class LeaderContact {
         }
         long asked = askedNanos.get();
         if (isOlder(asked, nowNanos, ROUND_INTERVAL_NANOS) && askedNanos.compareAndSet(asked, nowNanos)) {
-            served.awaitCurrent(Consistency.LINEARIZABLE, nowNanos + SILENCE_NANOS_MAX, failure -> {
+            served.replica().awaitCurrent(Consistency.LINEARIZABLE, nowNanos + SILENCE_NANOS_MAX, failure -> {
                 if (failure == null) {
                     confirmedNanos.updateAndGet(last -> isOlder(last, nowNanos, 0) ? nowNanos : last);
                 }

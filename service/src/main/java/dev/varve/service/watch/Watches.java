@@ -30,7 +30,7 @@ public final class Watches implements AutoCloseable {
     public Watches(ServedStore served, ReadPool pool) {
         this.served = served;
         this.pool = pool;
-        this.feeder = new WatchFeeder(served::store);
+        this.feeder = new WatchFeeder(this::store);
         this.leader = new LeaderContact(served);
     }
 
@@ -63,7 +63,7 @@ public final class Watches implements AutoCloseable {
     private void place(
             Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
         try {
-            Store store = served.store();
+            Store store = served.replica().store();
             long now = store.revision(); // Read once, since a further write must be reported.
             if (after == null || (after.incarnation() == store.incarnation() && after.revision() == now)) {
                 begin(caller, prefix, now, watcher);
@@ -75,10 +75,11 @@ public final class Watches implements AutoCloseable {
                         "the position was counted by another incarnation of the store, such as before a restore");
             }
             Executor suspended = watcher.suspend();
-            served.awaitRevision(
-                    after.revision(),
-                    deadlineNanos,
-                    failure -> find(caller, prefix, after.revision(), failure, watcher, suspended));
+            served.replica()
+                    .awaitRevision(
+                            after.revision(),
+                            deadlineNanos,
+                            failure -> find(caller, prefix, after.revision(), failure, watcher, suspended));
         } catch (StoreException e) {
             watcher.refused(ServiceException.of(e));
         } catch (ServiceException e) {
@@ -139,7 +140,7 @@ public final class Watches implements AutoCloseable {
     }
 
     Store store() {
-        return served.store();
+        return served.replica().store();
     }
 
     /** The failure of a watch that reads the log. Where the log is damaged, it cannot go on. */

@@ -8,6 +8,7 @@ import dev.varve.commands.users.User;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.AuditLog;
@@ -117,8 +118,12 @@ class WaitsTest {
     void start(@TempDir Path directory) {
         present = open(directory);
         ServedStore node = (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
-                    if (method.getName().equals("nanos")) {
+                ServedStore.class.getClassLoader(),
+                new Class<?>[] {ServedStore.class, Replica.class},
+                (self, method, arguments) -> {
+                    if (method.getName().equals("replica")) {
+                        return self;
+                    } else if (method.getName().equals("nanos")) {
                         return System.nanoTime() + skippedNanos.get();
                     } else if (method.getName().equals("awaitCurrent") && cutOff) {
                         skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(3));
@@ -225,7 +230,7 @@ class WaitsTest {
     private void publish(String channel, String payload) {
         WriteBatch batch = new WriteBatch();
         CollectionChanges.of(batch).publish(Names.bytes(channel), Names.bytes(payload), false);
-        present.store().write(batch, Durability.ACCEPTED);
+        present.replica().store().write(batch, Durability.ACCEPTED);
     }
 
     @Test
@@ -270,7 +275,7 @@ class WaitsTest {
         WriteBatch deletes = new WriteBatch();
         IntStream.range(0, 1500).forEach(i -> deletes.delete(Names.bytes("a".repeat(4000) + i + "b")));
 
-        present.store().write(deletes, Durability.ACCEPTED); // Matching these takes minutes.
+        present.replica().store().write(deletes, Durability.ACCEPTED); // Matching these takes minutes.
         publish("news", "hello");
 
         assertThat(other.events.take()).isEqualTo("hello");
@@ -299,7 +304,7 @@ class WaitsTest {
 
         ServedStore before = present;
         ServedStore after = open(other);
-        after.store().put(Names.bytes("k"), Names.bytes("text"), Durability.MAJORITY);
+        after.replica().store().put(Names.bytes("k"), Names.bytes("text"), Durability.MAJORITY);
         present = after;
         before.close();
 

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
  * that a version that cannot read the level refuses the store. A single server counts as a cluster of one node.
  *
  * <p>A feature that writes what an older version would misread has a level here. It calls
- * {@code ServedStore.requireLevel} with that level, and submits its command when the callback has received null. That
+ * {@code Replica.requireLevel} with that level, and submits its command when the callback has received null. That
  * takes only a comparison once the cluster has the level.
  *
  * <pre>

@@ -15,7 +15,6 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
@@ -43,9 +42,9 @@ import org.slf4j.LoggerFactory;
  * {@link RaftProposer} of the leader's term puts it into the log. A read waits for a round of {@link ReadRounds}, and
  * is then answered from this node's own store.
  */
-public final class ReplicatedStore {
+public final class GroupRequests {
 
-    private static final Logger logger = LoggerFactory.getLogger(ReplicatedStore.class);
+    private static final Logger logger = LoggerFactory.getLogger(GroupRequests.class);
 
     /** A forwarded command may have so many bytes more than twice the largest write. Every node takes that. */
     private static final int FORWARD_MARGIN_BYTES = 4 << 20;
@@ -85,7 +84,7 @@ public final class ReplicatedStore {
      * @param users the users of the store, whose rights the leader checks
      * @param coldReads runs reads of the sequencer that may wait for the disk
      */
-    public ReplicatedStore(
+    public GroupRequests(
             Store store,
             ReplicaNode replica,
             RaftTransport transport,
@@ -107,19 +106,19 @@ public final class ReplicatedStore {
         this.watch = watch;
         this.overdue = OverdueKeys.ofMember(store);
         this.sequencer = new WriteSequencer(
-                new StoredState(store, users, overdue), ReplicatedStore::refuse, coldReads, SequencerLimits.defaults());
+                new StoredState(store, users, overdue), GroupRequests::refuse, coldReads, SequencerLimits.defaults());
         this.rounds = rounds(false);
         this.leaseRounds = rounds(true);
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.router = new CommandRouter(
-                new Ways(), environment.ticker(), environment.random().nextLong());
+                new Ways(), environment.ticker(), environment.random().nextLong(), environment.heapBytes());
         TimeRounds time = new TimeRounds(
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();
-        transport.onLargeMessage(sequencer::countCopy);
+        transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
         transport.handle(MessageIds.TIME, time::asked);
         transport.handle(
                 MessageIds.FORWARD,
@@ -232,7 +231,7 @@ public final class ReplicatedStore {
         }
     }
 
-    /** Submits a command; see {@link ServedStore#submit}. */
+    /** Submits a command; see {@link Replica#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         router.submit(command, deadlineNanos, callback);
     }
@@ -242,7 +241,7 @@ public final class ReplicatedStore {
         decisions.decide(command, callback);
     }
 
-    /** Waits until this node's store is new enough; see {@link ServedStore#awaitCurrent}. */
+    /** Waits until this node's store is new enough; see {@link Replica#awaitCurrent}. */
     public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         switch (consistency) {
             case STALE -> callback.accept(null);
@@ -261,12 +260,12 @@ public final class ReplicatedStore {
         return overdue;
     }
 
-    /** Waits until this node has applied the present time of the leader; see {@link ServedStore#awaitTime}. */
+    /** Waits until this node has applied the present time of the leader; see {@link Replica#awaitTime}. */
     public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         timeRounds.await(deadlineNanos, callback);
     }
 
-    /** See {@link ServedStore#groupWaits}. */
+    /** See {@link Replica#groupWaits}. */
     public GroupWaits waits(long fromNanos, long toNanos) {
         return new GroupWaits(
                 decisions.following().during(fromNanos, toNanos),

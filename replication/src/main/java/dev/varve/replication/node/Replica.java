@@ -1,0 +1,147 @@
+package dev.varve.replication.node;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.SequencerStats;
+import dev.varve.commands.operations.Times;
+import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.repair.ReplicaDigests;
+import dev.varve.storage.Durability;
+import dev.varve.storage.Lookup;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One store with its Raft group, or a store without a cluster. Reads use the {@link #store} once it is
+ * {@linkplain #isCurrent current}. Writes go through {@link #submit}. Thread-safe.
+ */
+public interface Replica {
+
+    /** Returns the store for reads. */
+    Store store();
+
+    /**
+     * Submits a command, whichever node decides it. Never blocks. Commands of one thread that name a common key take
+     * effect in the order of their submission, as long as the leader stays the same.
+     *
+     * @param deadlineNanos the time, on the ticker, by which a leader must have received the command; otherwise the
+     *     command fails as {@link StoreException.Kind#NO_LEADER}, and nothing was written
+     * @param callback receives the outcome once, perhaps before this call returns; must not block
+     */
+    void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback);
+
+    /** Returns whether the store is new enough already, so that no other node must be asked. */
+    boolean isCurrent(Consistency consistency);
+
+    /**
+     * Waits until the store is new enough.
+     *
+     * @param callback receives null once it is, or why it was not before the deadline; must not block
+     */
+    void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /** Returns what hides overdue keys in the store. */
+    OverdueKeys overdue();
+
+    /**
+     * Waits until the store says that the deadlines have passed which are due now by the leader's clock.
+     *
+     * @param callback receives null once it does, or why it did not before the deadline; must not block
+     */
+    void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /** Returns the level of the data, as far as this node has applied its log. */
+    default int level() {
+        return store().state().clusterLevel();
+    }
+
+    /** Returns the highest {@linkplain Command#level level of a command} that does not raise the level of the data. */
+    default int freeLevel() {
+        return level();
+    }
+
+    /**
+     * Ensures that the cluster may write the formats of a level. Call it before submitting a command that needs them.
+     * Never blocks.
+     *
+     * @param level a {@link dev.varve.storage.format.ClusterLevel}
+     * @param callback receives null once the cluster has this level or a higher one, or why it does not: some node
+     *     cannot read the level, or does not answer; must not block
+     */
+    void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /**
+     * Returns the time of this node now, in microseconds since 1970, with which deadlines are compared. It is cluster
+     * time and not the wall clock, so it may be behind. On a node that does not lead it may go back a little.
+     */
+    default long timeMicros() {
+        return store().state().log().clock().micros();
+    }
+
+    /** Returns the time of this node by both of its clocks. */
+    default Times times() {
+        return new Times(timeMicros(), store().state().environment().wallMicros());
+    }
+
+    /** Returns the cluster time of the last write in the last checkpoint, in microseconds since 1970. */
+    default long checkpointMicros() {
+        return store().state().lastCheckpoint().timeMicros();
+    }
+
+    /**
+     * Reads a key from another replica, because this node's copy is damaged. Blocks for some seconds at most.
+     *
+     * @param leastRevision the revision that the other replica must have reached
+     * @param damage why this node's copy cannot be read
+     * @return the entry with its deadline, or {@link Lookup#ABSENT}
+     * @throws StoreException the damage, if no other replica answers
+     */
+    Lookup readElsewhere(byte[] key, long leastRevision, StoreException damage);
+
+    /** Receives the result of a comparison, or why there is none. Must not block. */
+    interface Comparing {
+        void compared(@Nullable ReplicaDigests digests, @Nullable StoreException trouble);
+    }
+
+    /** Compares the contents of all replicas at one revision. Never blocks. */
+    void compare(Comparing callback);
+
+    /** Returns the result of the last comparison; null if there was none. */
+    @Nullable
+    ReplicaDigests lastCompared();
+
+    /**
+     * Waits until the store has reached a revision, whichever node leads.
+     *
+     * @param callback receives null once it has, or why it had not before the deadline; must not block
+     */
+    void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /**
+     * Counts the other nodes that have applied a revision. Never blocks.
+     *
+     * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
+     */
+    default void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        callback.accept(0);
+    }
+
+    /** Returns how many log entries this node is behind, as far as it knows; -1 for a standalone store. */
+    long lag();
+
+    /** Returns how durable an answered write is, given the requested durability. Never less than requested. */
+    Durability durability(Durability asked);
+
+    /** Returns the statistics of this node's sequencer. */
+    SequencerStats sequencerStats();
+
+    /** Returns when this node waited for others within a period, on the ticker; null for a standalone store. */
+    default @Nullable GroupWaits groupWaits(long fromNanos, long toNanos) {
+        return null;
+    }
+}
