@@ -157,6 +157,30 @@ class StoreTest {
         }
     }
 
+    @Test
+    void theRangesOfOneWriteMayFillSeveralMemtables() {
+        NavigableMap<String, byte[]> model = new TreeMap<>();
+        WriteBatch puts = new WriteBatch();
+        WriteBatch deletes = new WriteBatch();
+        for (int i = 0; i < 3000; i++) {
+            byte[] key = bytes("key" + i);
+            puts.put(key, key);
+            if (i % 5 == 0) {
+                model.put(text(key), key);
+            } else {
+                deletes.deleteRange(KeyRange.closed(key, key));
+            }
+        }
+        try (Store store = Store.open(directory, SMALL)) {
+            store.write(puts, Durability.MAJORITY);
+            store.write(deletes, Durability.MAJORITY);
+            check(store, model);
+        }
+        try (Store store = Store.open(directory, SMALL)) {
+            check(store, model);
+        }
+    }
+
     private static void check(Store store, NavigableMap<String, byte[]> model) {
         for (Order order : Order.values()) {
             List<String> keys = new ArrayList<>();

@@ -38,7 +38,7 @@ final class RangeDeletes {
     /** Notes the ranges of one write. The user is empty if the server itself wrote. */
     void add(Instant time, String user, List<KeyRange> ranges) {
         if (ranges.stream().anyMatch(range -> start(range).length == 0 && range.end() == null)) {
-            add(new Source(user, "flushall", null), new Delete(time, KeyRange.all(), 1));
+            add(new Source(user, "flushall", null), time, List.of(KeyRange.all()));
             return;
         }
         List<KeyRange> rest = new ArrayList<>(ranges);
@@ -47,20 +47,24 @@ final class RangeDeletes {
             if (rest.containsAll(database)) {
                 rest.removeAll(database);
                 KeyRange all = hull(database.getFirst(), database.getLast());
-                add(new Source(user, "flushdb", Integer.toString(number)), new Delete(time, all, 1));
+                add(new Source(user, "flushdb", Integer.toString(number)), time, List.of(all));
             }
         }
-        Source source = new Source(user, "range", null);
-        rest.stream().filter(range -> !range.isEmpty()).forEach(range -> add(source, new Delete(time, range, 1)));
+        rest.removeIf(KeyRange::isEmpty);
+        if (!rest.isEmpty()) {
+            add(new Source(user, "range", null), time, rest);
+        }
     }
 
-    private synchronized void add(Source source, Delete delete) {
+    private synchronized void add(Source source, Instant time, List<KeyRange> ranges) {
         List<Delete> own = waiting.computeIfAbsent(source, _ -> new ArrayList<>());
-        if (own.size() < WAITING_MAX) {
-            own.add(delete);
-        } else {
-            Delete last = own.removeLast();
-            own.add(new Delete(last.time, hull(last.range, delete.range), last.count + 1));
+        for (KeyRange range : ranges) {
+            if (own.size() < WAITING_MAX) {
+                own.add(new Delete(time, range, 1));
+            } else {
+                Delete last = own.removeLast();
+                own.add(new Delete(last.time, hull(last.range, range), last.count + 1));
+            }
         }
     }
 

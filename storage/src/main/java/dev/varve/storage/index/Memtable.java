@@ -50,7 +50,7 @@ public final class Memtable {
     /** A node whose address is so much lower is probably still in the processor's cache. */
     private static final int RECENT_ADDRESSES = 1 << 15;
 
-    /** Upper limit of range tombstones. Adding one copies all of them. */
+    /** A memtable with so many range tombstones takes no more, since each addition copies all of them. */
     private static final int MAX_RANGE_TOMBSTONES = 8192;
 
     /** The keys of range tombstones may take the memtable's size divided by this. */
@@ -217,20 +217,21 @@ public final class Memtable {
     }
 
     /**
-     * Adds a range tombstone.
+     * Adds range tombstones.
      *
-     * @param start first deleted index key
-     * @param end end of the range, exclusive, greater than {@code start}
-     * @return false if there is no room for another one; then nothing was changed
+     * @return false if there is no room for them; then nothing was changed
      */
-    public boolean addRangeTombstone(byte[] start, byte[] end, long revision) {
+    public boolean addRangeTombstones(RangeTombstones added) {
         RangeTombstones before = rangeTombstones;
-        long bytes = rangeKeyBytes + start.length + end.length;
+        long bytes = rangeKeyBytes;
+        for (RangeTombstones.Fragment fragment : added.fragments()) {
+            bytes += fragment.start().length + fragment.end().length;
+        }
         if (!before.isEmpty()
                 && (bytes > memory.byteSize() / RANGE_TOMBSTONES_DIVISOR || before.count() >= MAX_RANGE_TOMBSTONES)) {
             return false;
         }
-        rangeTombstones = before.with(start, end, revision);
+        rangeTombstones = before.with(added);
         rangeKeyBytes = bytes;
         return true;
     }

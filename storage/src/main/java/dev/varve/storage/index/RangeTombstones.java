@@ -2,6 +2,7 @@ package dev.varve.storage.index;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,21 @@ public final class RangeTombstones {
         return gathering.finish();
     }
 
+    /** Creates a set from the ranges of one write. They have the same revision, and may overlap or be in any order. */
+    public static RangeTombstones ofWrite(List<Fragment> ranges) {
+        List<Fragment> sorted = new ArrayList<>(ranges);
+        sorted.sort(Comparator.comparing(Fragment::start, Arrays::compareUnsigned));
+        Gathering all = new Gathering(sorted.size());
+        byte[] at = new byte[0]; // All keys below this one are done.
+        for (Fragment range : sorted) {
+            if (Arrays.compareUnsigned(range.end, at) > 0) {
+                all.add(later(range.start, at), range.end, range.revisions);
+                at = range.end;
+            }
+        }
+        return all.finish();
+    }
+
     private static boolean descending(long[] revisions) {
         for (int i = 1; i < revisions.length; i++) {
             if (revisions[i] >= revisions[i - 1]) {
@@ -107,19 +123,52 @@ public final class RangeTombstones {
      * @param revision revision of the write that deleted the range
      */
     public RangeTombstones with(byte[] start, byte[] end, long revision) {
-        int from = firstEndingBehind(start);
-        int to = from;
-        while (to < fragments.length && Arrays.compareUnsigned(fragments[to].start, end) < 0) {
-            to++;
+        return with(ofWrite(List.of(new Fragment(start, end, new long[] {revision}))));
+    }
+
+    /** The fragments that replace those from one index to another, exclusive. */
+    private record Splice(int from, int to, Fragment[] fragments) {}
+
+    /** A copy of this set with the tombstones of another one. Fragments that meet none of these are only copied. */
+    public RangeTombstones with(RangeTombstones other) {
+        Fragment[] added = other.fragments;
+        List<Splice> splices = new ArrayList<>(added.length);
+        int length = fragments.length;
+        int total = count;
+        for (int next = 0; next < added.length; ) {
+            int first = next;
+            int from = firstEndingBehind(added[first].start);
+            int to = from;
+            do { // Added fragments that meet the same old one belong to one splice.
+                while (to < fragments.length && Arrays.compareUnsigned(fragments[to].start, added[next].end) < 0) {
+                    to++;
+                }
+                next++;
+            } while (next < added.length
+                    && to > from
+                    && Arrays.compareUnsigned(added[next].start, fragments[to - 1].end) < 0);
+            RangeTombstones middle =
+                    union(Arrays.copyOfRange(fragments, from, to), Arrays.copyOfRange(added, first, next));
+            splices.add(new Splice(from, to, middle.fragments));
+            length += middle.fragments.length - (to - from);
+            total += middle.count - count(fragments, from, to);
         }
-        Fragment[] added = {new Fragment(start, end, new long[] {revision})};
-        RangeTombstones middle = union(Arrays.copyOfRange(fragments, from, to), added);
-        int length = middle.fragments.length;
-        Fragment[] all = new Fragment[from + length + fragments.length - to];
-        System.arraycopy(fragments, 0, all, 0, from);
-        System.arraycopy(middle.fragments, 0, all, from, length);
-        System.arraycopy(fragments, to, all, from + length, fragments.length - to);
-        return new RangeTombstones(all, count - count(fragments, from, to) + middle.count);
+        return new RangeTombstones(spliced(splices, length), total);
+    }
+
+    private Fragment[] spliced(List<Splice> splices, int length) {
+        Fragment[] all = new Fragment[length];
+        int read = 0;
+        int written = 0;
+        for (Splice splice : splices) {
+            System.arraycopy(fragments, read, all, written, splice.from - read);
+            written += splice.from - read;
+            System.arraycopy(splice.fragments, 0, all, written, splice.fragments.length);
+            written += splice.fragments.length;
+            read = splice.to;
+        }
+        System.arraycopy(fragments, read, all, written, fragments.length - read);
+        return all;
     }
 
     /** The union of several sets. */

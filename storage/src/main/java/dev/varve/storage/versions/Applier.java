@@ -12,9 +12,11 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.Memtable;
+import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.log.LogPosition;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -30,6 +32,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * replaces itself.
  */
 public final class Applier {
+
+    /** So many ranges of one write enter the memtable together. They may exceed its limit by that much. */
+    private static final int RANGES_AT_ONCE = 1024;
 
     private final StateOptions options;
     private final VersionSet versions;
@@ -55,6 +60,9 @@ public final class Applier {
 
     /** False as long as neither a table nor a memtable has had a row of a collection. */
     private boolean mayHaveRows;
+
+    /** Consecutive range deletes of one write that the memtable does not have yet. Each addition copies its set. */
+    private final List<RangeTombstones.Fragment> ranges = new ArrayList<>();
 
     private byte[] key = new byte[256];
     private int keyLength;
@@ -167,7 +175,11 @@ public final class Applier {
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
+        ranges.clear(); // An entry that has failed may have left some.
         while (frames.next()) {
+            if (frames.first() || frames.kind() != FrameKind.RANGE_DELETE || ranges.size() >= RANGES_AT_ONCE) {
+                endRanges(position);
+            }
             if (frames.first()) {
                 revision++;
             }
@@ -182,10 +194,11 @@ public final class Applier {
                 add(frames, revision, LogPosition.of(LogPosition.segmentNumber(position), offset), checksum, position);
                 changes++;
             } else if (frames.kind() == FrameKind.RANGE_DELETE) {
-                addRange(frames, revision, position);
+                addRange(frames, revision);
                 changes++;
             }
         }
+        endRanges(position);
         coveredRecords += changes;
         finish(entry, revision, position, payload.limit());
     }
@@ -209,27 +222,36 @@ public final class Applier {
      * <p>The rows of the deleted keys are deleted here, and not by a frame of their own. So no writer can forget them,
      * and a writer need not know whether the writes before its own have created a collection.
      */
-    private void addRange(FrameCursor frames, long revision, long recordPosition) {
-        addRange(frames.keyspace(), frames.key(), frames.value(), revision, recordPosition);
+    private void addRange(FrameCursor frames, long revision) {
+        addRange(frames.keyspace(), frames.key(), frames.value(), revision);
         if (frames.keyspace() == Frames.USER && mayHaveRows) {
-            addRange(Frames.ROWS, RowKeys.bound(frames.key()), RowKeys.bound(frames.value()), revision, recordPosition);
+            addRange(Frames.ROWS, RowKeys.bound(frames.key()), RowKeys.bound(frames.value()), revision);
         }
     }
 
     /** @param to empty for the end of the keyspace */
-    private void addRange(int keyspace, byte[] from, byte[] to, long revision, long recordPosition) {
+    private void addRange(int keyspace, byte[] from, byte[] to, long revision) {
         byte[] start = IndexKey.of(keyspace, from);
         byte[] end = to.length == 0 ? IndexKey.endOf(keyspace) : IndexKey.of(keyspace, to);
         if (Arrays.compareUnsigned(start, end) >= 0) {
             return;
         }
         keys.deleteRange(start, end, revision);
-        if (versions.current().active().addRangeTombstone(start, end, revision)) {
+        ranges.add(new RangeTombstones.Fragment(start, end, new long[] {revision}));
+    }
+
+    /** Adds the collected {@link #ranges} to the memtable. */
+    private void endRanges(long recordPosition) {
+        if (ranges.isEmpty()) {
             return;
         }
-        freeze(recordPosition, 0);
-        if (!versions.current().active().addRangeTombstone(start, end, revision)) {
-            throw new IllegalStateException("a range tombstone does not fit into an empty memtable");
+        RangeTombstones added = RangeTombstones.ofWrite(ranges);
+        ranges.clear();
+        if (!versions.current().active().addRangeTombstones(added)) {
+            freeze(recordPosition, 0);
+            if (!versions.current().active().addRangeTombstones(added)) {
+                throw new IllegalStateException("range tombstones do not fit into an empty memtable");
+            }
         }
     }
 

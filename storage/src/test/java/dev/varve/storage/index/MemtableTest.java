@@ -626,8 +626,8 @@ class MemtableTest {
     @Test
     void rangeTombstonesAreTakenUntilTheyAreMany() {
         int taken = 0;
-        while (memtable.addRangeTombstone(
-                new byte[] {0, (byte) (taken >> 8), (byte) taken}, new byte[] {1}, 1 + taken)) {
+        while (memtable.addRangeTombstones(RangeTombstones.NONE.with(
+                new byte[] {0, (byte) (taken >> 8), (byte) taken}, new byte[] {1}, 1 + taken))) {
             taken++;
         }
         assertThat(taken).as("each reaches over all after it").isBetween(100, 200);
@@ -639,8 +639,10 @@ class MemtableTest {
     void anEmptyMemtableTakesARangeTombstoneHoweverLongItsKeys() {
         Memtable small = new Memtable(Arena.ofAuto().allocate(8 << 10, 8), KeyDigests.PLAIN);
         byte[] start = new byte[6 << 10];
-        assertThat(small.addRangeTombstone(start, new byte[] {1}, 1)).isTrue();
-        assertThat(small.addRangeTombstone(start, new byte[] {1}, 2)).isFalse();
+        assertThat(small.addRangeTombstones(RangeTombstones.NONE.with(start, new byte[] {1}, 1)))
+                .isTrue();
+        assertThat(small.addRangeTombstones(RangeTombstones.NONE.with(start, new byte[] {1}, 2)))
+                .isFalse();
         assertThat(small.rangeTombstones().count()).isEqualTo(1);
     }
 

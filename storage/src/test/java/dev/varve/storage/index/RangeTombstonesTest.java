@@ -78,6 +78,26 @@ class RangeTombstonesTest {
     }
 
     @Test
+    void theRangesOfAWriteAreAddedTogether() {
+        Random random = new Random(7);
+        for (int i = 0; i < 300; i++) {
+            List<Range> added = new ArrayList<>();
+            RangeTombstones ranges = RangeTombstones.NONE;
+            for (int revision = 1; revision <= 4; revision++) {
+                List<RangeTombstones.Fragment> write = new ArrayList<>();
+                for (int j = random.nextInt(10); j > 0; j--) {
+                    int start = random.nextInt(KEYS - 1);
+                    int end = Math.min(KEYS, start + 1 + random.nextInt(j == 1 ? KEYS : 3));
+                    added.add(new Range(start, end, revision));
+                    write.add(new RangeTombstones.Fragment(key(start), key(end), new long[] {revision}));
+                }
+                ranges = ranges.with(RangeTombstones.ofWrite(write));
+            }
+            assertSame(ranges, added);
+        }
+    }
+
+    @Test
     void severalSetsTogetherSayWhatEachSays() {
         Random random = new Random(2);
         for (int i = 0; i < 300; i++) {

@@ -14,6 +14,7 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.KeyDigests;
 import dev.varve.storage.index.Memtable;
+import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.index.TableWriter;
@@ -129,9 +130,9 @@ class OverwritingTest {
             Levels levels = Levels.of(List.of(values), Map.of());
             long all = values.info().sizeBytes();
             Memtable memtable = memtable(0, 0);
-            memtable.addRangeTombstone(key(500), key(1_000), 5_000);
+            memtable.addRangeTombstones(RangeTombstones.NONE.with(key(500), key(1_000), 5_000));
             assertThat((double) Overwriting.hiddenBytes(memtable, levels)).isCloseTo(all / 4.0, within(all / 20.0));
-            memtable.addRangeTombstone(key(0), key(9_000), 5_001);
+            memtable.addRangeTombstones(RangeTombstones.NONE.with(key(0), key(9_000), 5_001));
             assertThat((double) Overwriting.hiddenBytes(memtable, levels)).isCloseTo((double) all, within(all / 20.0));
         }
     }
@@ -144,7 +145,7 @@ class OverwritingTest {
         }
         assertThat((double) Overwriting.hiddenBytes(memtable, Levels.of(List.of(), Map.of())))
                 .isCloseTo(999 * 1_019, within(1.0));
-        memtable.addRangeTombstone(key(7), key(8), 2_000);
+        memtable.addRangeTombstones(RangeTombstones.NONE.with(key(7), key(8), 2_000));
         assertThat((double) Overwriting.hiddenBytes(memtable, Levels.of(List.of(), Map.of())))
                 .isCloseTo(1_000 * 1_019, within(1.0));
     }
