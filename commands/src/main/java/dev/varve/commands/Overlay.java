@@ -236,12 +236,8 @@ final class Overlay {
                 return true;
             }
         }
-        for (PendingCommand remover : waitingRemovers) {
-            if (meet(command, named, remover)) {
-                return true;
-            }
-        }
-        return !waitingIn(command.ranges).isEmpty();
+        return !removersAhead(command, named).isEmpty()
+                || !waitingIn(command.ranges).isEmpty();
     }
 
     /**
@@ -249,18 +245,26 @@ final class Overlay {
      * are rare.
      */
     private List<HeldKey> waitingIn(List<KeyRange> ranges) {
-        return ranges.isEmpty()
-                ? List.of()
-                : keys.values().stream()
-                        .filter(held -> held.queue != null && contains(ranges, held))
-                        .toList();
+        if (ranges.isEmpty()) {
+            return List.of();
+        }
+        RangeSet deleted = new RangeSet(ranges);
+        return keys.values().stream()
+                .filter(held -> held.queue != null && !held.isRow() && deleted.contains(held.key))
+                .toList();
     }
 
-    /** Returns whether a command names a key in one of the ranges that another command deletes. */
-    private static boolean meet(PendingCommand command, List<HeldKey> named, PendingCommand remover) {
-        return named.stream().anyMatch(key -> contains(remover.ranges, key))
-                || command.ranges.stream()
-                        .anyMatch(range -> remover.ranges.stream().anyMatch(range::overlaps));
+    /** Returns the waiting commands whose ranges meet a key or a range of this command. */
+    private List<PendingCommand> removersAhead(PendingCommand command, List<HeldKey> named) {
+        if (waitingRemovers.isEmpty()) {
+            return List.of();
+        }
+        List<KeyRange> parts = new ArrayList<>(command.ranges);
+        named.stream().filter(key -> !key.isRow()).forEach(key -> parts.add(KeyRange.closed(key.key, key.key)));
+        RangeSet touched = new RangeSet(parts);
+        return waitingRemovers.stream()
+                .filter(remover -> remover.ranges.stream().anyMatch(touched::overlaps))
+                .toList();
     }
 
     /** Queues a command on every key that it names or has used. */
@@ -271,11 +275,9 @@ final class Overlay {
         for (HeldKey held : waitingIn(command.ranges)) {
             enqueue(command, held, queuedOn);
         }
-        for (PendingCommand remover : waitingRemovers) {
-            if (meet(command, named, remover)) {
-                remover.addBlocked(command);
-                command.behind++;
-            }
+        for (PendingCommand remover : removersAhead(command, named)) {
+            remover.addBlocked(command);
+            command.behind++;
         }
         if (!command.ranges.isEmpty()) {
             waitingRemovers.add(command);
