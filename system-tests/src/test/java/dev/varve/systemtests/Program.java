@@ -1,7 +1,5 @@
 package dev.varve.systemtests;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -86,11 +84,17 @@ public final class Program {
                 .start();
     }
 
-    /** Waits for the end of a process. */
+    /** Waits for the end of a process. One that takes too long is killed, and the failure tells its processor time. */
     public static int exitCode(Process process) throws InterruptedException {
-        assertThat(process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS))
-                .as("%s has ended", process)
-                .isTrue();
+        if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+            String used = process.info()
+                    .totalCpuDuration()
+                    .map(time -> time.toSeconds() + " s")
+                    .orElse("an unknown amount");
+            process.destroyForcibly();
+            throw new AssertionError("The process %d has not ended within %d s. It has used %s of processor time."
+                    .formatted(process.pid(), PATIENCE_SECONDS, used));
+        }
         return process.exitValue();
     }
 }
