@@ -150,27 +150,30 @@ groups:
 
   - name: varve-backups
     rules:
-      # An old backup is enough while the log archive continues it.
+      # An old backup is enough while the log archive continues it. A time of the future counts as old. The part after
+      # `or` covers a job without a repository, and nodes of 0.3.0, which have only the metrics without that label.
       - alert: VarveBackupTooOld
         expr: |
           (
-            time() - max by (job, repository) (varve_repository_backup_timestamp_seconds) > 26 * 3600
-            unless time() - max by (job, repository) (varve_repository_archive_timestamp_seconds)
+            abs(time() - max by (job, repository) (varve_repository_backup_timestamp_seconds)) > 26 * 3600
+            unless abs(time() - max by (job, repository) (varve_repository_archive_timestamp_seconds))
               <= max by (job, repository) (varve_repository_archive_age_limit_seconds)
           )
-          or (count by (job) (varve_build_info) unless on (job) varve_repository_backup_timestamp_seconds)
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_backup_timestamp_seconds
+            unless on (job) time() - max_over_time(varve_backup_timestamp_seconds[1d]) <= 26 * 3600)
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has reported no backup of the last 26 hours. {{ $labels.repository }}"
           manual: docs/operations/monitoring.md#backups
 
-      # Only `varve backup run` archives the log. Remove the last line of `expr` if you use `varve backup create`.
+      # Only `varve backup run` archives the log. With `varve backup create`, remove the part from `or` on.
       - alert: VarveArchiveTooOld
         expr: |
-          time() - max by (job, repository) (varve_repository_archive_timestamp_seconds)
+          abs(time() - max by (job, repository) (varve_repository_archive_timestamp_seconds))
             > max by (job, repository) (varve_repository_archive_age_limit_seconds)
-          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds)
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds
+            unless on (job) time() - max_over_time(varve_archive_timestamp_seconds[1d]) <= 300)
         for: 1m
         labels: {severity: warning}
         annotations:
