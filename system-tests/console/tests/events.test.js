@@ -95,6 +95,6 @@ test.cluster('after two leaders died, Overview says so and leads to both', async
   await eventually(async () => {
     const failures = await rows(page).filter({ has: page.locator('.failure') }).allInnerTexts();
     const recent = failures.filter((text) => Date.parse(`${text.slice(0, 19)}Z`) >= start - 1000);
-    for (const id of killed) assert.ok(recent.some((text) => text.includes(`${id} was lost`)), String(failures));
+    for (const id of killed) assert.ok(recent.some((text) => text.includes(`${id} fell silent`)), String(failures));
   });
 });

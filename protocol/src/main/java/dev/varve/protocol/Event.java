@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>{@code
  * {"time":"2026-12-30T03:12:07.250Z","kind":"election","action":"lost","node":"n2","user":null,"subject":"n1",
- *  "detail":"term 7","range":null,"count":1,"warning":true,"message":"n2 became the leader, because n1 was lost."}
+ *  "detail":"term 7","range":null,"count":1,"warning":true,
+ *  "message":"n2 became the leader, because n1 fell silent."}
  * }</pre>
  *
  * <pre>

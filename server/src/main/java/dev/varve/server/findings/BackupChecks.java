@@ -101,22 +101,26 @@ public final class BackupChecks {
     private void age(Instant backup) {
         Instant archive = status.progress().archive();
         Duration archiveAge = archive == null ? null : Duration.between(archive, now);
-        if (archiveAge != null && archiveAge.compareTo(status.archiveAgeMax()) <= 0) {
+        if (archiveAge != null && archiveAge.abs().compareTo(status.archiveAgeMax()) <= 0) {
             return;
         }
         Duration age = Duration.between(backup, now);
-        if (age.compareTo(BACKUP_AGE_MAX) > 0) {
+        if (age.abs().compareTo(BACKUP_AGE_MAX) > 0) {
             add(
                     "old-backup",
                     WARNING,
-                    "The newest backup" + where + " is " + length(age) + " old.",
+                    "The newest backup" + where
+                            + (age.isNegative() ? " is" + ahead(age) : " is " + length(age) + " old."),
                     "Run " + command("create") + ", and read the output of the job that should have done so." + drop);
         }
         if (archiveAge != null) {
             add(
                     "old-archive",
                     WARNING,
-                    "The log archive" + where + " lacks the writes of the last " + length(archiveAge) + ".",
+                    "The log archive" + where
+                            + (archiveAge.isNegative()
+                                    ? " is" + ahead(archiveAge)
+                                    : " lacks the writes of the last " + length(archiveAge) + "."),
                     "Start " + command("run") + ". If it runs, its output names the cause." + drop);
         }
     }
@@ -140,7 +144,7 @@ public final class BackupChecks {
                 ? backup
                 : progress.periods().getFirst().from();
         Duration age = Duration.between(verified == null ? oldest : verified, now);
-        boolean due = age.compareTo(VERIFICATION_AGE_MAX) > 0;
+        boolean due = age.abs().compareTo(VERIFICATION_AGE_MAX) > 0;
         if (verified == null || due) {
             add(
                     "unverified-backup",
@@ -148,7 +152,9 @@ public final class BackupChecks {
                     "The backups" + where
                             + (verified == null
                                     ? " have never been verified."
-                                    : " were last verified " + length(age) + " ago."),
+                                    : age.isNegative()
+                                            ? " have a verification that is" + ahead(age)
+                                            : " were last verified " + length(age) + " ago."),
                     "Once a week, run " + verify + ".");
         }
     }
@@ -177,6 +183,11 @@ public final class BackupChecks {
                             + length(drill.duration().plusMillis(999)) + ".",
                     "Repeat it with " + again + " as the data grow.");
         }
+    }
+
+    /** A time far in the future does not tell how old something is. */
+    private static String ahead(Duration age) {
+        return " dated " + Words.length(age.abs()) + " ahead, so a clock was wrong.";
     }
 
     /** The clock of a command may be ahead. */

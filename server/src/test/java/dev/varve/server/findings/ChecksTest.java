@@ -417,6 +417,14 @@ class ChecksTest {
                 .containsExactly("error damaged-backup");
     }
 
+    @Test
+    void aTimeOfTheFutureSilencesNoWarning() {
+        assertThat(checked(archived("/a", -4, 10))).isEmpty();
+        assertThat(backups(3, -400 * 24, 1)).containsExactly("warning old-archive");
+        assertThat(backups(-400 * 24, null, 1)).containsExactly("warning old-backup");
+        assertThat(backups(1, null, -400 * 24)).containsExactly("warning unverified-backup");
+    }
+
     private static List<String> comparison(@Nullable String trouble) {
         List<ReplicaComparison.Replica> replicas = List.of(
                 new ReplicaComparison.Replica("a", 1, "01", null),

@@ -10,9 +10,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -47,43 +47,45 @@ final class EventSeries implements Part {
         addAll(List.of(event));
     }
 
-    /** Adds an event, or counts it if it repeats a recent one. */
-    synchronized void count(Event event) {
-        for (Event first : events) {
-            if (first.time().plus(BURST).isBefore(event.time())) {
-                break;
-            }
-            if (repeats(event, first)) {
-                add(new Event(
-                        first.time(),
-                        first.kind(),
-                        first.action(),
-                        first.node(),
-                        first.user(),
-                        first.subject(),
-                        first.detail(),
-                        first.range(),
-                        first.count() + event.count(),
-                        first.warning(),
-                        first.message()));
-                return;
-            }
+    /** Adds events, or counts those that repeat a recent one. The series is sorted once for all of them. */
+    synchronized void count(List<Event> more) {
+        if (more.isEmpty()) {
+            return;
         }
-        add(event);
+        Map<Object, Event> last = new HashMap<>();
+        events.forEach(event -> last.putIfAbsent(source(event), event));
+        List<Event> counted = new ArrayList<>();
+        for (Event event : more) {
+            counted.add(last.merge(source(event), event, EventSeries::joinIfBurst));
+        }
+        addAll(counted);
     }
 
-    private static boolean repeats(Event event, Event first) {
-        return event.action().equals(first.action())
-                && event.node().equals(first.node())
-                && Objects.equals(event.user(), first.user())
-                && Objects.equals(event.subject(), first.subject())
-                && Objects.equals(event.range(), first.range())
-                && !event.time().isBefore(first.time());
+    private static Object source(Event event) {
+        return Arrays.asList(event.action(), event.node(), event.user(), event.subject(), event.range());
+    }
+
+    private static Event joinIfBurst(Event first, Event next) {
+        if (next.time().isBefore(first.time()) || first.time().plus(BURST).isBefore(next.time())) {
+            return next;
+        }
+        return new Event(
+                first.time(),
+                first.kind(),
+                first.action(),
+                first.node(),
+                first.user(),
+                first.subject(),
+                first.detail(),
+                first.range(),
+                first.count() + next.count(),
+                first.warning(),
+                first.message());
     }
 
     @GuardedBy("this")
     private void addAll(List<Event> more) {
-        Map<Object, Event> distinct = new HashMap<>();
+        Map<Object, Event> distinct = new LinkedHashMap<>(); // Keeps the known events sorted.
         events.forEach(event -> distinct.put(identity(event), event));
         more.forEach(event -> distinct.merge(identity(event), event, PREFERRED));
         List<Event> all = new ArrayList<>(distinct.values());

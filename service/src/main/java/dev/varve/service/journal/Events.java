@@ -79,8 +79,9 @@ public final class Events implements NodeObserver, AuditLog.Listener {
             this.action = action;
         }
 
+        /** An event of the future would stay the newest one, so it keeps the present time. */
         Draft at(Instant when) {
-            time = when;
+            time = StatusMerge.isAhead(when, time) ? time : when;
             return this;
         }
 
@@ -131,7 +132,7 @@ public final class Events implements NodeObserver, AuditLog.Listener {
             cause = " again, after it had lost its majority";
         } else {
             action = handedOver ? "handover" : "lost";
-            cause = ", because " + previous + (handedOver ? " handed over" : " was lost");
+            cause = ", because " + previous + (handedOver ? " handed over" : " fell silent");
         }
         draft("election", action)
                 .about(before, "term " + term)
@@ -171,7 +172,7 @@ public final class Events implements NodeObserver, AuditLog.Listener {
 
     /** Turns the waiting deletes into events. */
     void settle() {
-        deletes.take(node).forEach(series("delete")::count);
+        series("delete").count(deletes.take(node));
     }
 
     @Override

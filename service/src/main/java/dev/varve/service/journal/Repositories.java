@@ -78,7 +78,9 @@ public final class Repositories implements Part {
     public synchronized BackupOverview overview(List<BackupProgress> ofOlderNodes) {
         for (BackupProgress progress : ofOlderNodes) {
             RepositoryStatus status = RepositoryStatus.of(null, progress);
+            // Such a node turns the report of a failure into a status without a backup.
             if (progress.reported() != null
+                    && progress.backup() != null
                     && matches(status).stream().allMatch(entry -> entry.status.repository() == null)) {
                 put(new Entry(reported(status), "anonymous", status));
             }
@@ -112,7 +114,7 @@ public final class Repositories implements Part {
                 report.succeeded(),
                 report.drill());
         // The first report is combined, too, which leaves out unknown and repeated tasks.
-        Entry entry = put(new Entry(now, user, known.isEmpty() ? StatusMerge.after(old, stamped) : stamped));
+        Entry entry = put(new Entry(now, user, known.isEmpty() ? after(old, stamped) : stamped));
         if (entry == null) {
             throw new ServiceException(
                     ServiceException.Kind.INVALID_ARGUMENT,
@@ -155,6 +157,10 @@ public final class Repositories implements Part {
         entries = List.of();
         dropped = List.of();
         encoded = null;
+    }
+
+    private RepositoryStatus after(RepositoryStatus old, RepositoryStatus later) {
+        return StatusMerge.after(old, later, events.now());
     }
 
     /** Returns the present time, or a time after these entries if another node's clock is ahead. */
@@ -210,7 +216,7 @@ public final class Repositories implements Part {
         Entry merged = new Entry(
                 first.added,
                 first.owner,
-                versions.stream().map(Entry::status).reduce(StatusMerge::after).orElseThrow());
+                versions.stream().map(Entry::status).reduce(this::after).orElseThrow());
         List<Entry> all = new ArrayList<>(entries);
         all.removeAll(known);
         all.add(merged);
@@ -237,7 +243,10 @@ public final class Repositories implements Part {
         String where = place == null ? "" : " in " + name;
         Instant backup = now.progress().backup();
         Instant before = old.progress().backup();
-        if (backup != null && (before == null || backup.isAfter(before))) {
+        if (backup != null
+                && (before == null
+                        || backup.isAfter(before)
+                        || (!backup.equals(before) && StatusMerge.isAhead(before, events.now())))) {
             List<BackupProgress.Backup> backups = now.progress().backups();
             events.draft("backup", "made")
                     .at(backup)

@@ -5,6 +5,7 @@ import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.RepositoryStatus.Drill;
 import dev.varve.protocol.RepositoryStatus.Failure;
 import dev.varve.protocol.RepositoryStatus.Place;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +15,14 @@ import org.jspecify.annotations.Nullable;
 /** Decides whether two statuses are about the same repository, and combines them. */
 final class StatusMerge {
 
+    /** The clock of a command may be so far ahead without being wrong. */
+    private static final Duration CLOCK_TOLERANCE = Duration.ofMinutes(1);
+
     private StatusMerge() {}
+
+    static boolean isAhead(@Nullable Instant time, Instant now) {
+        return time != null && time.isAfter(now.plus(CLOCK_TOLERANCE));
+    }
 
     /** The same place is the same repository. So is the same id, unless one host has it in two places: a copy. */
     static boolean isSame(RepositoryStatus one, RepositoryStatus other) {
@@ -50,7 +58,33 @@ final class StatusMerge {
     }
 
     /** Returns the status after a later report, or after the later status of another node. */
-    static RepositoryStatus after(RepositoryStatus old, RepositoryStatus later) {
+    static RepositoryStatus after(RepositoryStatus old, RepositoryStatus later, Instant now) {
+        return after(withoutFuture(old, later, now), later);
+    }
+
+    /** The newest verification and drill count. If a wrong clock has dated one, it would hide all that follow. */
+    private static RepositoryStatus withoutFuture(RepositoryStatus old, RepositoryStatus later, Instant now) {
+        BackupProgress progress = old.progress();
+        Drill drill = old.drill();
+        return new RepositoryStatus(
+                old.repository(),
+                new BackupProgress(
+                        progress.backup(),
+                        progress.archive(),
+                        later.progress().verified() != null && isAhead(progress.verified(), now)
+                                ? null
+                                : progress.verified(),
+                        progress.periods(),
+                        progress.backups(),
+                        progress.damagedObjects(),
+                        progress.reported()),
+                old.interval(),
+                old.failures(),
+                old.succeeded(),
+                drill != null && later.drill() != null && isAhead(drill.time(), now) ? null : drill);
+    }
+
+    private static RepositoryStatus after(RepositoryStatus old, RepositoryStatus later) {
         Place before = old.repository();
         Place now = later.repository();
         boolean recreated = before != null

@@ -84,5 +84,6 @@ class EventsTest {
         assertThat(series(a, "election").events().reversed())
                 .extracting(event -> event.action() + " " + event.warning())
                 .containsExactly("handover false", "lost true", "again true");
+        assertThat(series(a, "election").events().get(1).message()).endsWith("because b fell silent.");
     }
 }

@@ -11,6 +11,7 @@ import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.RepositoryStatus.Failure;
 import dev.varve.protocol.RepositoryStatus.Place;
 import dev.varve.service.ServiceException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -111,6 +112,42 @@ class RepositoriesTest {
         a.report("u", backup(null, 1, 7));
         assertThat(names(a)).containsExactly("/backups");
         assertThat(only().progress().archive()).isEqualTo(Instant.ofEpochSecond(7));
+    }
+
+    @Test
+    void anOlderNodeThatWasOnlyToldOfFailuresAddsNoRepository() {
+        a.report("u", failure(place("db1", "/backups", 0)));
+        assertThat(a.overview(List.of(BackupProgress.NONE.reportedAt(now))).repositories())
+                .hasSize(1);
+    }
+
+    private static RepositoryStatus drill(Instant time, @Nullable String error) {
+        return new RepositoryStatus(
+                place("db1", "/backups", 1),
+                new BackupProgress(time, null, time, List.of(), List.of(), 0, null),
+                null,
+                List.of(),
+                List.of(),
+                new RepositoryStatus.Drill(time, Duration.ZERO, null, error));
+    }
+
+    @Test
+    void timesOfTheFutureYieldToTheNextReportOnAllNodes() {
+        a.report("u", drill(now.plus(Duration.ofDays(400)), null));
+        b.merge(a.encoded().bytes);
+        now = now.plusSeconds(1);
+        a.report("u", drill(now, "Damaged."));
+        a.merge(b.encoded().bytes);
+        b.merge(a.encoded().bytes);
+
+        assertThat(lines(b)).isEqualTo(lines(a));
+        assertThat(only().drill()).isEqualTo(drill(now, "Damaged.").drill());
+        assertThat(only().progress().verified()).isEqualTo(now);
+        assertThat(only().progress().backup()).isEqualTo(now);
+        assertThat(events.series().get(Event.KINDS.indexOf("backup")).events())
+                .noneMatch(event -> event.time().isAfter(now))
+                .extracting(Event::action)
+                .containsExactlyInAnyOrder("made", "drill", "made", "drill-failed");
     }
 
     @Test
