@@ -23,6 +23,7 @@ import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.cli.server.LogConfiguration;
 import dev.varve.client.VarveException;
 import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.io.Environment;
@@ -99,6 +100,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
         Verification.Result result;
         Drill.Result drill;
         try (var _ = new Interruptible(console, "Interrupted. The drill is not finished.");
+                var _ = LogConfiguration.hideStorageInfo();
                 WorkDirectory work = WorkDirectory.create(WorkDirectory.parent(workDirectory, console));
                 TaskProgress progress = new TaskProgress(console)) {
             result = verify(open);

@@ -11,6 +11,9 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Interruptible implements AutoCloseable {
 
+    /** The chart, the Compose file and the systemd unit kill a service after 90 s. */
+    static final long SERVICE_CLEANUP_SECONDS = 80;
+
     /** Less than the 30 s that Kubernetes gives a pod by default. */
     private static final long CLEANUP_SECONDS = 25;
 
@@ -18,6 +21,7 @@ public final class Interruptible implements AutoCloseable {
     private final CountDownLatch closed = new CountDownLatch(1);
     private final Thread worker = Thread.currentThread();
     private final Console console;
+    private final long cleanupSeconds;
     private volatile String message;
     private volatile int exitCode = ExitCode.FAILED;
 
@@ -29,6 +33,7 @@ public final class Interruptible implements AutoCloseable {
     private Interruptible(Console console, String message, boolean service) {
         this.console = console;
         this.message = message;
+        cleanupSeconds = service ? SERVICE_CLEANUP_SECONDS : CLEANUP_SECONDS;
         hook = Thread.ofPlatform().name("varve-stop").unstarted(() -> {
             stop();
             if (service) {
@@ -58,7 +63,7 @@ public final class Interruptible implements AutoCloseable {
     void stop() {
         worker.interrupt();
         try {
-            var _ = closed.await(CLEANUP_SECONDS, TimeUnit.SECONDS);
+            var _ = closed.await(cleanupSeconds, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

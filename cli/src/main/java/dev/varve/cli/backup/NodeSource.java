@@ -222,6 +222,12 @@ public final class NodeSource implements BackupSource {
         RepositoryStatus.Drill drill = last == null
                 ? null
                 : new RepositoryStatus.Drill(last.time(), last.duration(), last.moment(), last.error());
+        // A second archiver that was refused and has exited must not leave a working archive marked as failing.
+        List<Boolean> archiving = told.stream()
+                .filter(attempt -> attempt.task() == Attempt.Task.ARCHIVE)
+                .map(attempt -> attempt.error() == null)
+                .toList();
+        boolean archives = status.archive() != null && !archiving.isEmpty() && !archiving.contains(false);
         put(
                 label == null
                         ? new RepositoryStatus(null, progress, null, List.of(), List.of(), drill)
@@ -230,7 +236,7 @@ public final class NodeSource implements BackupSource {
                                 progress,
                                 label.interval(),
                                 List.of(),
-                                List.of(),
+                                archives ? List.of(Attempt.Task.ARCHIVE.label()) : List.of(),
                                 drill));
     }
 

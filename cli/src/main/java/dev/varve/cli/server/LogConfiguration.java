@@ -8,6 +8,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import java.io.Closeable;
 import java.nio.file.Path;
 import org.slf4j.LoggerFactory;
 
@@ -76,6 +77,16 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
             audit.detachAppender(console);
             audit.addAppender(appender);
         }
+    }
+
+    /** Logs only the warnings and errors of stores, until the result is closed. For commands that open a store. */
+    public static Closeable hideStorageInfo() {
+        if (!(LoggerFactory.getLogger("dev.varve.storage") instanceof ch.qos.logback.classic.Logger storage)) {
+            return () -> {};
+        }
+        Level before = storage.getLevel();
+        storage.setLevel(Level.WARN);
+        return () -> storage.setLevel(before);
     }
 
     /** Sets the level of everything. */

@@ -3,6 +3,14 @@ package dev.varve.cli.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import dev.varve.backup.repository.DirectoryRepository;
+import dev.varve.backup.source.Attempt;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.BackupStatus;
+import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.VarveClient;
@@ -12,14 +20,17 @@ import dev.varve.protocol.EventList;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
 /** What the commands tell a server about backups and restores, and how they show it. */
 class StatusCommandsTest {
@@ -118,6 +129,40 @@ class StatusCommandsTest {
         assertThat(output("backup", "status")).contains("failed    the backup", "FAILING   the archive");
         assertThat(output("events", "--kind", "backup", "--since", "1h"))
                 .contains("!  backup", "The backup in " + repository + " works again.");
+    }
+
+    @Test
+    void aWorkingArchiverEndsTheFailureOfAnotherOneThatHasExited() throws IOException {
+        RepositoryLabel label =
+                new RepositoryLabel(new DirectoryRepository(Environment.system(), Path.of(repository)), null);
+        Instant now = Environment.system().wallClock().instant();
+        List<Attempt> works = List.of(new Attempt(Attempt.Task.ARCHIVE, now, null));
+        ConnectionOptions connection = new ConnectionOptions(shell.environment);
+        try (BackupSource running = NodeSource.of(connection, false, 0, label).getFirst();
+                BackupSource mistyped =
+                        NodeSource.of(connection, false, 0, label).getFirst()) {
+            running.reportAttempts(works);
+            mistyped.reportAttempts(List.of(new Attempt(Attempt.Task.ARCHIVE, now, "The key is wrong.")));
+            running.report(new BackupStatus(now, now, null, List.of(), List.of(), 0));
+            running.reportAttempts(works);
+        }
+        assertThat(output("backup", "status")).contains("failed    the archive").doesNotContain("FAILING");
+    }
+
+    @Test
+    void aDrillPrintsNoLogOfItsScratchStore() {
+        output("backup", "create", repository);
+        Logger scrubber = (Logger) LoggerFactory.getLogger("dev.varve.storage.maintenance.Scrubber");
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.start();
+        scrubber.addAppender(lines);
+        try {
+            output("backup", "verify", "--restore", repository);
+        } finally {
+            scrubber.detachAppender(lines);
+        }
+        assertThat(lines.list).isEmpty();
+        assertThat(scrubber.isInfoEnabled()).isTrue();
     }
 
     @Test
