@@ -77,6 +77,7 @@ test.both('Backups shows what can be restored, and the command for a moment', as
   await page.getByRole('link', { name: 's3://other/kv' }).click();
   await page.getByLabel('Moment to restore').fill(ago(10).slice(0, 17) + '01');
   await page.getByText('varve restore s3://other/kv').waitFor();
+  await page.getByText('Add --s3-endpoint with the URL of db1.').waitFor();
 });
 
 test('the dialog of a delete says what a backup can undo', async ({ server, open }) => {

@@ -11,9 +11,12 @@ export const reach = (repository) => repository.periods.at(-1)?.to;
 /** The word for a repository in a command. Commands of 0.3.0 report none. @param {Repository} [repository] */
 export const locationOf = (repository) => repository?.repository?.location.replace(/^(?=[-@])/, './') ?? 'REPOSITORY';
 
-/** Names the machine that can run a command on a directory. @param {Repository} repository */
-export const whereToRun = ({ repository: place }) =>
-  (place && !place.location.startsWith('s3://') ? `Run it on ${place.host}, which has the directory. ` : '');
+/** Says how a command reaches the directory or the bucket. @param {Repository} repository */
+export function whereToRun({ repository: place }) {
+  if (!place || place.host === 's3.amazonaws.com') return '';
+  return place.location.startsWith('s3://') ? `Add --s3-endpoint with the URL of ${place.host}. `
+    : `Run it on ${place.host}, which has the directory. `;
+}
 
 /** Shows a command of `varve` that needs no `--url`. @param {...Data} words */
 export function repositoryCommand(...words) {
