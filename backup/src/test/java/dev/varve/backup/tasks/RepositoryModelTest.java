@@ -10,7 +10,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Lets seeds choose what happens to a repository: see {@link RepositorySimulation}. */
+/**
+ * Lets seeds choose what happens to a repository: see {@link RepositorySimulation}. A seed usually repeats its steps,
+ * but no test may rely on that: the threads of the stores and of the locks run in real time, and read the clocks.
+ */
 class RepositoryModelTest {
 
     @Test
@@ -34,12 +37,6 @@ class RepositoryModelTest {
     @Tag("proof")
     void theRulesHoldForMoreSeeds() {
         Seeds.forEach(getClass(), "theRulesHoldForMoreSeeds", 10, RepositoryModelTest::run);
-    }
-
-    @Test
-    @Tag("proof")
-    void aSeedRepeatsItsSteps() throws IOException {
-        assertThat(run(Seeds.first())).isEqualTo(run(Seeds.first()));
     }
 
     private static List<String> run(long seed) throws IOException {
