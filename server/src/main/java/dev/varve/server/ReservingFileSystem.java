@@ -25,7 +25,8 @@ final class ReservingFileSystem implements FileSystem {
                 new ReservingFileSystem(environment.files(), makeRoom),
                 environment.ticker(),
                 environment.wallClock(),
-                environment.random());
+                environment.random(),
+                environment.heapBytes());
     }
 
     @Override

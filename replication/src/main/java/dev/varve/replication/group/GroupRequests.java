@@ -15,6 +15,7 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;

@@ -1,6 +1,7 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.replication.node.Replica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;

@@ -8,13 +8,19 @@ import dev.varve.storage.io.Ticker;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Counts the other members that have applied a revision, by asking them. Thread-safe. */
 public final class AppliedQuestions {
+
+    private static final Logger logger = LoggerFactory.getLogger(AppliedQuestions.class);
 
     /** A member that lacks the revision answers after this time, and is asked again in the next round. */
     private static final int ROUND_MILLIS = 100;
@@ -28,6 +34,20 @@ public final class AppliedQuestions {
     private final Supplier<List<String>> others;
     private final Ticker ticker;
     private final Semaphore rounds = new Semaphore(ROUNDS_MAX);
+    private final Set<Count> open = ConcurrentHashMap.newKeySet();
+    private volatile boolean closed;
+
+    /** One request, from its first round to its answer. */
+    private static final class Count {
+        final IntConsumer callback;
+
+        /** The most members that had the revision in one round. */
+        volatile int known;
+
+        Count(IntConsumer callback) {
+            this.callback = callback;
+        }
+    }
 
     /** @param others returns the names of the other members */
     public AppliedQuestions(RaftTransport transport, Supplier<List<String>> others, Ticker ticker) {
@@ -38,16 +58,23 @@ public final class AppliedQuestions {
 
     /** Asks until so many members have the revision, or the deadline has passed. Never blocks. */
     public void count(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
-        count(revision, wanted, deadlineNanos, callback, 0);
+        Count count = new Count(callback);
+        open.add(count);
+        if (closed) {
+            end(count);
+        } else {
+            ask(revision, wanted, deadlineNanos, count);
+        }
     }
 
-    private void count(long revision, int wanted, long deadlineNanos, IntConsumer callback, int known) {
-        IntConsumer counted = count -> {
-            int most = Math.max(known, count);
+    private void ask(long revision, int wanted, long deadlineNanos, Count count) {
+        IntConsumer counted = members -> {
+            int most = Math.max(count.known, members);
+            count.known = most;
             if (most >= wanted || ticker.nanos() - deadlineNanos >= 0) {
-                callback.accept(most);
+                end(count);
             } else {
-                transport.schedule(() -> count(revision, wanted, deadlineNanos, callback, most), PAUSE_MILLIS);
+                transport.schedule(() -> ask(revision, wanted, deadlineNanos, count), PAUSE_MILLIS);
             }
         };
         if (!rounds.tryAcquire()) {
@@ -66,6 +93,22 @@ public final class AppliedQuestions {
             counted.accept(
                     (int) answers.stream().filter(AppliedQuestions::isYes).count());
         });
+    }
+
+    /** Answers all open counts and every later one with what is known. A closed transport starts no further round. */
+    public void close() {
+        closed = true;
+        open.forEach(this::end);
+    }
+
+    private void end(Count count) {
+        if (open.remove(count)) {
+            try {
+                count.callback.accept(count.known);
+            } catch (RuntimeException e) { // A stopped server no longer accepts answers.
+                logger.warn("cannot answer a request that waited for other nodes", e);
+            }
+        }
     }
 
     private static boolean isYes(CallFuture answer) {

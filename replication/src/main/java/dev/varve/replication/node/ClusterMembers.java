@@ -79,9 +79,7 @@ final class ClusterMembers {
     private final LevelRaising levels;
     private final LeaderTime time;
     private final ExpiryLevel expiryLevel;
-
     private final InitialCatchUp initialCatchUp;
-
     private final Supplier<String> http;
 
     /**

@@ -170,13 +170,11 @@ final class ReplicatedStore implements Replica {
         this.repair = new ReplicaRepair(store, raft, transport, members::otherVoters, rebuilding, environment.ticker());
         try {
             events.begin();
-
             sender.start();
             members.start(requests.overdue());
             snapshots.start();
             repair.start();
         } catch (RuntimeException | Error e) { // A retry needs the store.
-
             raft.close();
             throw e;
         }
@@ -469,6 +467,7 @@ final class ReplicatedStore implements Replica {
         members.stepAside();
         requests.close();
         revisions.close();
+        applied.close();
         members.close();
         fetcher.close();
         sender.close();

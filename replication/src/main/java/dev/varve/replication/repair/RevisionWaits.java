@@ -35,6 +35,9 @@ public final class RevisionWaits {
     @GuardedBy("lock")
     private boolean sweepDue;
 
+    @GuardedBy("lock")
+    private boolean closed;
+
     private record Wait(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
 
         /**
@@ -63,14 +66,23 @@ public final class RevisionWaits {
 
     /** Waits for a revision. The callback receives null, or a failure after the deadline. */
     public void await(long wanted, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        Wait wait = new Wait(deadlineNanos, callback);
+        boolean refused;
         boolean sweeps;
         lock.lock();
         try {
-            waiting.computeIfAbsent(wanted, each -> new ArrayList<>(1)).add(new Wait(deadlineNanos, callback));
+            refused = closed;
+            if (!refused) {
+                waiting.computeIfAbsent(wanted, each -> new ArrayList<>(1)).add(wait);
+            }
             sweeps = !sweepDue;
             sweepDue = true;
         } finally {
             lock.unlock();
+        }
+        if (refused) {
+            wait.tell(stopping());
+            return;
         }
         if (sweeps) {
             delay.run(this::sweep, SWEEP_MILLIS);
@@ -78,18 +90,23 @@ public final class RevisionWaits {
         advanced(); // The revision may have been reached since the caller checked it.
     }
 
-    /** Fails all waiting reads. No other method may be called afterwards. */
+    /** Fails all waiting reads and every later one. */
     public void close() {
         List<Wait> left = new ArrayList<>();
         lock.lock();
         try {
+            closed = true;
             waiting.values().forEach(left::addAll);
             waiting.clear();
         } finally {
             lock.unlock();
         }
-        StoreException stopping = new StoreException(Kind.CLOSED, "the node is stopping");
-        left.forEach(wait -> wait.tell(stopping));
+        StoreException failure = stopping();
+        left.forEach(wait -> wait.tell(failure));
+    }
+
+    private static StoreException stopping() {
+        return new StoreException(Kind.CLOSED, "the node is stopping");
     }
 
     /** Completes the reads whose revision is now visible. */

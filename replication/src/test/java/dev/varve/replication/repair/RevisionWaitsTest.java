@@ -33,6 +33,15 @@ class RevisionWaitsTest {
     }
 
     @Test
+    void aWaitThatBeginsAfterTheCloseFailsAtOnce() {
+        waits.close();
+
+        await(6);
+
+        assertThat(told).containsExactly("6 CLOSED");
+    }
+
+    @Test
     void whatComesLaterIsToldWhenItIsThereAndNotBefore() {
         await(8);
         await(7);

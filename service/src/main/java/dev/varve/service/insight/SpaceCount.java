@@ -2,6 +2,7 @@ package dev.varve.service.insight;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Head;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
@@ -20,7 +21,7 @@ final class SpaceCount implements AutoCloseable {
 
     private static final int STEP_ENTRIES = 512;
 
-    private final ServedStore served;
+    private final Replica replica;
     private final Store store;
     private final KeyRange range;
     private final SpaceTally tally;
@@ -28,11 +29,11 @@ final class SpaceCount implements AutoCloseable {
     private @Nullable KeySample sample;
 
     SpaceCount(ServedStore served, byte[] prefix, SpaceTally tally) {
-        this.served = served;
-        this.store = served.replica().store();
+        this.replica = served.replica();
+        this.store = replica.store();
         this.range = KeyRange.prefix(prefix);
         this.tally = tally;
-        try (Snapshot now = served.replica().overdue().snapshot(store, Consistency.STALE)) {
+        try (Snapshot now = replica.overdue().snapshot(store, Consistency.STALE)) {
             this.exact = StoredKeys.of(now).keys(range, Order.ASCENDING, false);
         }
     }
@@ -51,7 +52,7 @@ final class SpaceCount implements AutoCloseable {
                 exact.close();
                 tally.beginSample();
                 sample = store.state()
-                        .sample(key, range.end(), served.replica().overdue().latestMicros(Consistency.STALE), tally);
+                        .sample(key, range.end(), replica.overdue().latestMicros(Consistency.STALE), tally);
                 return true;
             }
             long bytes = exact.isHead() ? Head.decode(exact.value()).storedBytes() : exact.valueLength();
