@@ -270,7 +270,7 @@ public final class VarveServer implements AutoCloseable {
             Consumer<String> onWaiting) {
         try {
             if (cluster != null) {
-                return ClusterNode.start(cluster, options.data(), options.store(), environment, reads, onWaiting);
+                return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting);
             }
             Store store = Store.open(options.data(), withRetention(options.store()), environment);
             return new StandaloneStore(

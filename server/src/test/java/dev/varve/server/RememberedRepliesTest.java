@@ -181,7 +181,7 @@ class RememberedRepliesTest {
             Environment environment =
                     disks.computeIfAbsent(name, absent -> new GatedFiles()).environment();
             starting.add(threads.submit(() -> nodes.put(
-                    name, ClusterNode.start(options, data, StoreOptions.defaults(), environment, threads, why -> {}))));
+                    name, new ClusterNode(options, data, StoreOptions.defaults(), environment, threads, why -> {}))));
         });
         for (Future<?> node : starting) {
             node.get();

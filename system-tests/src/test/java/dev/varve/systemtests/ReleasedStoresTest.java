@@ -98,7 +98,7 @@ class ReleasedStoresTest {
     }
 
     private ClusterNode start(String node, Map<String, InetSocketAddress> addresses) throws IOException {
-        return ClusterNode.start(
+        return new ClusterNode(
                 new ClusterOptions(
                         node,
                         Objects.requireNonNull(addresses.get(node)),

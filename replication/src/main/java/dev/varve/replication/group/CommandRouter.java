@@ -296,7 +296,7 @@ public final class CommandRouter {
         lock.lock();
         try {
             if (closed) {
-                refusal = new StoreException(Kind.CLOSED, "the node is stopping");
+                refusal = new StoreException(Kind.CLOSED, "the node stops, or replaces its store");
             } else if (!room.tryTake(routed.tenant(), routed.roomBytes())) {
                 refusal = new StoreException(
                         Kind.OVERLOADED,
@@ -385,7 +385,7 @@ public final class CommandRouter {
         } finally {
             lock.unlock();
         }
-        StoreException reason = new StoreException(Kind.CLOSED, "the node is stopping");
+        StoreException reason = new StoreException(Kind.CLOSED, "the node stops, or replaces its store");
         left.forEach(routed -> routed.end(reason));
     }
 
@@ -408,7 +408,7 @@ public final class CommandRouter {
             lock.unlock();
         }
         if (stopping) {
-            routed.end(new StoreException(Kind.CLOSED, "the node is stopping"));
+            routed.end(new StoreException(Kind.CLOSED, "the node stops, or replaces its store"));
         }
     }
 

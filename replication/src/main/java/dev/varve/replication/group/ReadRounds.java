@@ -129,7 +129,7 @@ public final class ReadRounds {
     }
 
     private static StoreException stopping() {
-        return new StoreException(StoreException.Kind.CLOSED, "the node is stopping");
+        return new StoreException(StoreException.Kind.CLOSED, "the node stops, or replaces its store");
     }
 
     /** Fails all waiting reads and every later one. */

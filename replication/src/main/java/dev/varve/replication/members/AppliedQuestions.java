@@ -12,15 +12,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Counts the other members that have applied a revision, by asking them. Thread-safe. */
 public final class AppliedQuestions {
-
-    private static final Logger logger = LoggerFactory.getLogger(AppliedQuestions.class);
 
     /** A member that lacks the revision answers after this time, and is asked again in the next round. */
     private static final int ROUND_MILLIS = 100;
@@ -37,17 +34,8 @@ public final class AppliedQuestions {
     private final Set<Count> open = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
-    /** One request, from its first round to its answer. */
-    private static final class Count {
-        final IntConsumer callback;
-
-        /** The most members that had the revision in one round. */
-        volatile int known;
-
-        Count(IntConsumer callback) {
-            this.callback = callback;
-        }
-    }
+    /** One request: the most members that had the revision in one round, and its answer. */
+    private record Count(AtomicInteger known, CompletableFuture<Integer> answer) {}
 
     /** @param others returns the names of the other members */
     public AppliedQuestions(RaftTransport transport, Supplier<List<String>> others, Ticker ticker) {
@@ -58,7 +46,8 @@ public final class AppliedQuestions {
 
     /** Asks until so many members have the revision, or the deadline has passed. Never blocks. */
     public void count(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
-        Count count = new Count(callback);
+        Count count = new Count(new AtomicInteger(), new CompletableFuture<>());
+        var _ = count.answer.thenAccept(callback::accept);
         open.add(count);
         if (closed) {
             end(count);
@@ -69,8 +58,7 @@ public final class AppliedQuestions {
 
     private void ask(long revision, int wanted, long deadlineNanos, Count count) {
         IntConsumer counted = members -> {
-            int most = Math.max(count.known, members);
-            count.known = most;
+            int most = count.known.accumulateAndGet(members, Math::max);
             if (most >= wanted || ticker.nanos() - deadlineNanos >= 0) {
                 end(count);
             } else {
@@ -102,13 +90,8 @@ public final class AppliedQuestions {
     }
 
     private void end(Count count) {
-        if (open.remove(count)) {
-            try {
-                count.callback.accept(count.known);
-            } catch (RuntimeException e) { // A stopped server no longer accepts answers.
-                logger.warn("cannot answer a request that waited for other nodes", e);
-            }
-        }
+        open.remove(count);
+        count.answer.complete(count.known.get());
     }
 
     private static boolean isYes(CallFuture answer) {

@@ -84,7 +84,17 @@ public final class ClusterNode implements ServedStore {
     /** The connections and their users. A rebuilt node is a new member, and gets a new port. */
     private record Port(RaftTransport transport, ScanCursors cursors, ClientQuestions clients) {}
 
-    private ClusterNode(
+    /**
+     * Starts a node. If its directory is empty, the node founds a cluster or searches for one, however long that takes.
+     *
+     * @param environment also has the memory budget, which the node hands to its replica
+     * @param coldReads runs reads of the sequencer that may wait for the disk
+     * @param onWaiting receives, repeatedly, which nodes this one waits for while it has no store
+     * @throws StoreException if the store cannot be opened
+     * @throws IOException if the node cannot listen or take part, or if the store belongs to another node
+     */
+    @SuppressWarnings("exports") // Environment is exported to the modules that use this package.
+    public ClusterNode(
             ClusterOptions options,
             Path data,
             StoreOptions sizes,
@@ -101,29 +111,7 @@ public final class ClusterNode implements ServedStore {
         this.onWaiting = onWaiting;
         this.thread = new OwnedThread("varve-node-" + options.node(), this::run);
         this.replica = open();
-    }
-
-    /**
-     * Starts a node. If its directory is empty, the node founds a cluster or searches for one, however long that takes.
-     *
-     * @param environment also has the memory budget, which the node hands to its replica
-     * @param coldReads runs reads of the sequencer that may wait for the disk
-     * @param onWaiting receives, repeatedly, which nodes this one waits for while it has no store
-     * @throws StoreException if the store cannot be opened
-     * @throws IOException if the node cannot listen or take part, or if the store belongs to another node
-     */
-    @SuppressWarnings("exports") // Environment is exported to the modules that use this package.
-    public static ClusterNode start(
-            ClusterOptions options,
-            Path data,
-            StoreOptions sizes,
-            Environment environment,
-            Executor coldReads,
-            Consumer<String> onWaiting)
-            throws IOException {
-        ClusterNode node = new ClusterNode(options, data, sizes, environment, coldReads, onWaiting);
-        node.thread.start();
-        return node;
+        thread.start();
     }
 
     /** Starts a replica with the store in the directory. Rebuilds a damaged store if the options allow it. */
@@ -365,7 +353,10 @@ public final class ClusterNode implements ServedStore {
             Sender sender,
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback) {
-        replica.change(change, name, sender, deadlineNanos, callback);
+        ReplicatedStore current = replica;
+        if (!current.refuses(callback)) {
+            current.members().change(change, name, sender, deadlineNanos, callback);
+        }
     }
 
     @Override

@@ -5,7 +5,6 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
-import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.GroupRequests;
@@ -14,7 +13,6 @@ import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
@@ -306,7 +304,7 @@ final class ReplicatedStore implements Replica {
     }
 
     /** Tells a callback why this replica accepts no more requests. Returns false if it does accept them. */
-    private boolean refuses(Consumer<? super StoreException> callback) {
+    boolean refuses(Consumer<? super StoreException> callback) {
         String reason = retirement;
         if (reason != null) {
             callback.accept(new StoreException(StoreException.Kind.NO_LEADER, reason));
@@ -422,18 +420,6 @@ final class ReplicatedStore implements Replica {
     @Override
     public @Nullable ReplicaDigests lastCompared() {
         return repair.last();
-    }
-
-    /** See {@link ServedStore#change}. */
-    void change(
-            MemberChange change,
-            @Nullable String node,
-            Sender sender,
-            long deadlineNanos,
-            Consumer<@Nullable StoreException> callback) {
-        if (!refuses(callback)) {
-            members.change(change, node, sender, deadlineNanos, callback);
-        }
     }
 
     @Override

@@ -2,7 +2,7 @@
  * A store as a server serves it: alone, or as a node of a cluster.
  *
  * {@snippet class=dev.varve.replication.node.ManualExamples region=node :
- * ServedStore served = ClusterNode.start(options, data, sizes, environment, coldReads, why -> {});
+ * ServedStore served = new ClusterNode(options, data, sizes, environment, coldReads, why -> {});
  * Replica replica = served.replica();
  * replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
  *     if (failure == null) { // The store of this node now has every acknowledged write.

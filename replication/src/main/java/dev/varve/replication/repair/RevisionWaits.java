@@ -106,7 +106,7 @@ public final class RevisionWaits {
     }
 
     private static StoreException stopping() {
-        return new StoreException(Kind.CLOSED, "the node is stopping");
+        return new StoreException(Kind.CLOSED, "the node stops, or replaces its store");
     }
 
     /** Completes the reads whose revision is now visible. */

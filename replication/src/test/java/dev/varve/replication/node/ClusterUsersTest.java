@@ -315,7 +315,7 @@ class ClusterUsersTest {
         Environment disk =
                 new Environment(new SimulatedFileSystem(), Ticker.system(), InstantSource.system(), new Random());
         try (ExecutorService threads = Executors.newCachedThreadPool();
-                ClusterNode node = ClusterNode.start(
+                ClusterNode node = new ClusterNode(
                         options, InProcessCluster.DATA, InProcessCluster.SIZES, disk, threads, words -> {})) {
             awaitUsers(node);
         }

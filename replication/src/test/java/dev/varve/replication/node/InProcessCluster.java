@@ -264,7 +264,7 @@ public final class InProcessCluster implements AutoCloseable {
 
     private ClusterNode create(String name, Map<String, InetSocketAddress> peers, Environment environment)
             throws IOException {
-        return ClusterNode.start(
+        return new ClusterNode(
                 new ClusterOptions(
                         name,
                         Objects.requireNonNull(peers.get(name)),

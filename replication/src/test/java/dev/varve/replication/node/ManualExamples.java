@@ -23,7 +23,7 @@ final class ManualExamples {
             long deadlineNanos)
             throws IOException {
         // @start region=node :
-        ServedStore served = ClusterNode.start(options, data, sizes, environment, coldReads, why -> {});
+        ServedStore served = new ClusterNode(options, data, sizes, environment, coldReads, why -> {});
         Replica replica = served.replica();
         replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) { // The store of this node now has every acknowledged write.

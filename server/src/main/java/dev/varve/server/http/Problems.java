@@ -130,7 +130,7 @@ final class Problems {
                         sentence(failure),
                         "Send less, or start the server with a larger limit; nothing was changed.");
             case OVERLOADED -> Refusals.overloaded(sentence(failure));
-            case STOPPING -> Refusals.shuttingDown();
+            case STOPPING -> new Problem(ErrorCode.SHUTTING_DOWN, sentence(failure), TRY_AGAIN);
             case NOT_READY -> notReady(sentence(failure));
             case NO_LEADER -> new Problem(ErrorCode.NO_LEADER, sentence(failure), TRY_AGAIN);
             case UNSUPPORTED_VERSION ->

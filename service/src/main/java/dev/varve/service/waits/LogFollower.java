@@ -213,7 +213,7 @@ final class LogFollower implements AutoCloseable {
             if (failure != null && served.nanos() - since >= SILENCE_NANOS_MAX) {
                 listener.cutOff(new ServiceException(
                         ServiceException.Kind.NO_LEADER,
-                        "this node has had no leader for 10 s, and gets no writes. Connect to another node"));
+                        "this node has had no leader for 10 s, or is that far behind it. Connect to another node"));
             }
         });
     }

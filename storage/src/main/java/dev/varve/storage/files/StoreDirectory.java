@@ -374,7 +374,7 @@ public final class StoreDirectory implements Closeable {
     private void remove(FileName name) throws IOException {
         Path file = path.resolve(name.toString());
         if (files().exists(file)) {
-            logger.info("removing {}, which an earlier process left behind", name);
+            logger.info("removing {}, which is no longer needed", name);
             files().delete(file);
         }
     }
