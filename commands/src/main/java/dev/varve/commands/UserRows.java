@@ -7,6 +7,7 @@ import java.util.Set;
 public record UserRows(Set<String> names, SystemRows rows) implements SystemRows {
 
     @Override
+    @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
     public FrameEncoder addTo(FrameEncoder frames) {
         return rows.addTo(frames);
     }
