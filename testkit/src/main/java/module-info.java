@@ -2,6 +2,7 @@
 module dev.varve.testkit {
     requires transitive dev.varve.storage;
     requires tools.jackson.core;
+    requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;
 
     exports dev.varve.testkit;
