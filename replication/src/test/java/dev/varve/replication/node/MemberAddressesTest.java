@@ -78,7 +78,7 @@ class MemberAddressesTest {
 
     @Test
     void anyMemberCanLeadWhoeverWasToldOfIt() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
             cluster.awaitLeader(null);
             for (String added : new String[] {"n4", "n5"}) {
                 assertThat(change(cluster.node("n1"), MemberChange.ADD, added)).isEmpty();
