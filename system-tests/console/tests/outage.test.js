@@ -63,7 +63,7 @@ async function assertContinued(server, node, tabs) {
   await eventually(() => server.redis('XADD', 'signups', '*', 'name', 'newcomer'));
   await server.call('DELETE', `/v1/keys?prefix=gone/${++round}/`);
   const repository = { location: '/mnt/after-the-kill', host: 'db1' };
-  await server.call('PUT', '/v1/backup/status', { body: { repository } });
+  await server.call('PUT', '/v1/backup/status', { body: { repository, backup: new Date().toISOString() } });
   const before = (await server.json('/v1/admin/damage', { node })).passes;
   await server.call('POST', '/v1/admin/scrub', { node });
   await eventually(async () => (await server.json('/v1/admin/damage', { node })).passes > before);
