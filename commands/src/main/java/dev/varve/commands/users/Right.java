@@ -48,11 +48,6 @@ public record Right(Kind kind, byte[] prefix) {
                     .orElse(null);
         }
 
-        /** Returns whether the right is about keys with a prefix. */
-        public boolean hasPrefix() {
-            return this == READ || this == WRITE;
-        }
-
         /** Returns whether this kind allows everything that the other one allows. */
         boolean includes(Kind other) {
             return this == other || this == ADMIN || (this == WRITE && other == READ);

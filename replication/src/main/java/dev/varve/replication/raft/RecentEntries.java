@@ -31,16 +31,19 @@ final class RecentEntries {
     private long bytes;
 
     /**
-     * An entry and its {@link dev.varve.storage.log.LogPosition}.
+     * An entry, its term and its {@link dev.varve.storage.log.LogPosition}.
      *
-     * @param entry the entry from JRaft; never modified
+     * @param entry the entry from JRaft, which is never modified; null if it is larger than the cache
      */
-    record Recent(LogEntry entry, long position) {
+    record Recent(@Nullable LogEntry entry, long term, long position) {
 
         private long bytes() {
-            return (long) ENTRY_BYTES
-                    + (entry.getData() == null ? 0 : entry.getData().remaining());
+            return ENTRY_BYTES + (entry == null ? 0 : dataBytes(entry));
         }
+    }
+
+    private static long dataBytes(LogEntry entry) {
+        return entry.getData() == null ? 0 : entry.getData().remaining();
     }
 
     /** @param capacityBytes size of the cache; 0 disables it */
@@ -61,7 +64,8 @@ final class RecentEntries {
             first = index;
         }
         next = index + 1;
-        Recent recent = new Recent(entry, position);
+        boolean tooLarge = dataBytes(entry) > Math.max(0, capacityBytes - ENTRY_BYTES);
+        Recent recent = new Recent(tooLarge ? null : entry, entry.getId().getTerm(), position);
         entries.put(index, recent);
         bytes += recent.bytes();
         while (bytes > capacityBytes) {

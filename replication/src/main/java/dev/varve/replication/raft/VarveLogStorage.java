@@ -152,9 +152,13 @@ public final class VarveLogStorage implements LogStorage {
     @Override
     public @Nullable LogEntry getEntry(long index) {
         RecentEntries.Recent known = recent.get(index);
-        if (known != null && index >= log.firstIndex()) {
-            return known.entry();
+        if (known == null || index < log.firstIndex()) {
+            return stored(index);
         }
+        return known.entry() != null ? known.entry() : new LazyEntry(index, known.term(), () -> stored(index));
+    }
+
+    private @Nullable LogEntry stored(long index) {
         try {
             return read(index);
         } catch (IOException | RuntimeException e) {
@@ -164,7 +168,9 @@ public final class VarveLogStorage implements LogStorage {
             if (term == 0 && index < raftFirstIndex) {
                 return null;
             }
-            return new UnreadableEntry(index, term == 0 ? UnreadableEntry.UNKNOWN_TERM : term, e);
+            return new LazyEntry(index, term == 0 ? LazyEntry.UNKNOWN_TERM : term, () -> {
+                throw new IllegalStateException("entry " + index + " of the log cannot be read", e);
+            });
         }
     }
 

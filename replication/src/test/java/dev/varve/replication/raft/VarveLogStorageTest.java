@@ -112,6 +112,23 @@ class VarveLogStorageTest {
     }
 
     @Test
+    void theTermOfAnEntryThatIsLargerThanTheCacheIsKnownWithoutReadingIt() throws IOException {
+        open.close();
+        files.recentBytes = 1_000;
+        open = files.open();
+        LogEntry large = LogModel.data(1, 4, "key", new byte[2_000]);
+        append(List.of(large));
+        files.reads.set(0);
+
+        LogEntry found = Objects.requireNonNull(open.storage().getEntry(1));
+
+        assertThat(found.getId()).isEqualTo(large.getId());
+        assertThat(files.reads).hasValue(0);
+        assertThat(found.getData()).isEqualTo(large.getData());
+        assertThat(files.reads).doesNotHaveValue(0);
+    }
+
+    @Test
     void configurationsAreKnownAfterReopening() throws IOException {
         append(List.of(LogModel.configuration(1, 1, false)));
         append(List.of(LogModel.data(2, 1, "a", new byte[1]), LogModel.configuration(3, 2, true)));
