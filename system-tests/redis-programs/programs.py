@@ -25,12 +25,14 @@ class Loses(enum.Enum):
 
 
 class Program:
-    """`via` is its way to a cluster. After `redelivery`, a worker takes up the jobs that another one has dropped."""
+    """`via` is its way to a cluster. After `redelivery`, a worker takes up the jobs that another one has dropped. For
+    that it needs a lock, which the other one may keep for `lock_seconds`."""
 
-    def __init__(self, name, file, has_worker=False, loses=Loses.NOTHING, fetchers=1, via="sentinel", redelivery=None):
+    def __init__(self, name, file, has_worker=False, loses=Loses.NOTHING, fetchers=1, via="sentinel", redelivery=None,
+                 lock_seconds=0):
         self.name, self.file, self.has_worker = name, HERE / file, has_worker
         self.loses, self.fetchers, self.via, self.redelivery = loses, fetchers, via, redelivery
-        self.command, self.environment = None, {}
+        self.lock_seconds, self.command, self.environment = lock_seconds, None, {}
 
     def install(self, directory):
         match self.file.suffix:
@@ -57,7 +59,7 @@ class Program:
 PROGRAMS = {program.name: program for program in [
     Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10),
     Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h"),
-    Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS),
+    Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="10m", lock_seconds=61),
     Program("Laravel", "php/laravel_jobs.php", has_worker=True),
     Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, loses=Loses.MOVED_JOBS, via="proxy"),
     Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True),
