@@ -33,8 +33,11 @@ public final class ClusterLevel {
     /** Allows Redis commands that the leader runs: collections, databases, channels and scripts. */
     public static final int REDIS = 5;
 
+    /** Allows writes that exceed one batch: patches of collections, and writes in several records. */
+    public static final int LARGE_WRITES = 6;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = REDIS;
+    public static final int HIGHEST = LARGE_WRITES;
 
     private static final byte KIND = 5;
 
@@ -46,6 +49,7 @@ public final class ClusterLevel {
             case 0 -> "0.1.0";
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
             case EXPIRY, REDIS -> "0.3.0";
+            case LARGE_WRITES -> "0.4.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
