@@ -27,6 +27,11 @@ public final class DeadlineRow {
                 .array();
     }
 
+    /** Returns the upper bound of all rows. */
+    public static byte[] end() {
+        return END.clone();
+    }
+
     /** Returns the deadline that a row has. */
     public static long deadlineMicros(byte[] row) {
         return ByteBuffer.wrap(row).getLong(1);

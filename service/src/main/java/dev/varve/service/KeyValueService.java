@@ -6,9 +6,9 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.users.Right;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -26,6 +26,7 @@ public final class KeyValueService {
     private final ServedStore served;
     private final ReadPool pool;
     private final SizeLimits limits;
+    private final KeyCounter counter;
 
     /** A level never falls. */
     private volatile boolean hasRedisLevel;
@@ -39,6 +40,7 @@ public final class KeyValueService {
         this.served = served;
         this.pool = pool;
         this.limits = SizeLimits.of(served.replica().store().options());
+        this.counter = new KeyCounter(pool, served::nanos);
     }
 
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
@@ -217,6 +219,16 @@ public final class KeyValueService {
                 }));
     }
 
+    /** Counts the keys in the ranges of the reader that the caller may read. Beyond 100,000 it estimates them. */
+    public void count(Caller caller, ReadTerms terms, CountsReader reader) {
+        read(caller, terms, reader, reading -> reading.whenTimeIsLogged(() -> counter.count(reading, reader)));
+    }
+
+    /** Returns what {@link #count} has last found for these ranges and these rights, or no keys. */
+    public KeyCount lastCount(Caller caller, List<KeyRange> ranges) {
+        return counter.last(caller.current().user(), ranges);
+    }
+
     /**
      * Counts the other nodes that have every write that was answered before this call.
      *
@@ -240,25 +252,9 @@ public final class KeyValueService {
         return served.users().known().nowMicros();
     }
 
-    /** Returns the keys with a deadline as this node has last counted them, or 0. Only the leader counts them. */
-    public long keysWithDeadline() {
-        return Math.max(0, served.replica().sequencerStats().expiry().keys());
-    }
-
     /** Returns how many expired keys this node has deleted since its start. */
     public long expiredKeys() {
         return served.replica().sequencerStats().expiry().expired();
-    }
-
-    /** Returns an upper limit of the number of keys; 0 if the caller may not read all of them. */
-    public long keysAtMost(Caller caller) {
-        try {
-            return caller.user().may(Right.Kind.READ, KeyRange.all())
-                    ? served.replica().store().stats().entries()
-                    : 0;
-        } catch (StoreException e) { // Such as a store that another one replaces.
-            throw ServiceException.of(e);
-        }
     }
 
     /** Starts a read, once the state of the store is as new as the terms demand. */

@@ -65,8 +65,10 @@ final class CommandDispatcher {
             }
             accepted = true;
             if (queue.isOpen() && !command.endsQueue()) {
-                queue.add(command, arguments);
-                connection.answer(request, out -> out.simple("QUEUED"));
+                if (!ServerInfo.countsAndQueues(connection, request, command, arguments)) {
+                    queue.add(command, arguments);
+                    connection.answer(request, out -> out.simple("QUEUED"));
+                }
             } else if (!ChannelCommands.answersSubscriber(connection, request, command, arguments)) {
                 command.handler().handle(connection, request, arguments);
             }

@@ -1,110 +1,123 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.StoredValue;
 import dev.varve.redis.Database;
-import dev.varve.redis.Plan;
+import dev.varve.service.Caller;
+import dev.varve.service.CountsReader;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.ResultsReader;
+import dev.varve.service.ServiceException;
+import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.KeyRange;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
-/**
- * The section {@code keyspace} of {@code INFO}. The store has no figures for a range of keys, so this node counts small
- * databases. A larger one gets the figures of the whole store, which are upper limits.
- */
-final class KeyspaceInfo extends PendingRead implements ResultsReader {
+/** The section {@code keyspace} of {@code INFO}. It needs the rights to monitor and to read all keys. */
+final class KeyspaceInfo extends PendingRead implements CountsReader {
 
-    private static final int COUNTED_MAX = 1000;
+    /** Clients send {@code INFO} when they connect, and some give up after three seconds. */
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
     private static final int REPLY_BYTES = 2 << 10;
 
-    private final Function<String, Plan> reply;
+    private final boolean needsNew;
+    private final Function<String, Consumer<RespWriter>> reply;
 
-    private KeyspaceInfo(RespConnection connection, Request request, Function<String, Plan> reply) {
+    private KeyspaceInfo(
+            RespConnection connection,
+            Request request,
+            boolean needsNew,
+            Function<String, Consumer<RespWriter>> reply) {
         super(connection, request);
+        this.needsNew = needsNew;
         this.reply = reply;
     }
 
-    /** @param reply makes the reply from the lines of the section */
-    static void answer(RespConnection connection, Request request, Function<String, Plan> reply) {
-        String whole = ofStore(connection);
-        if (whole.isEmpty()
-                || connection.database().count() == 1
-                || !connection.server().keys().hasRedisLevel()) {
-            connection.plans().run(request, reply.apply(whole));
-        } else {
-            new KeyspaceInfo(connection, request, reply).start(Consistency.STALE);
-        }
+    /** Returns whether the user gets the section's lines. */
+    static boolean isShown(RespConnection connection) {
+        Caller caller = connection.login().caller();
+        return caller.has(Permission.MONITOR) && caller.mayReadUnder(new byte[0]);
     }
 
-    /** Returns the lines without counting: the whole store as the first database, if the user may see that. */
-    static String ofStore(RespConnection connection) {
-        return connection.login().caller().has(Permission.MONITOR) ? ofStore(connection, 0) : "";
+    /**
+     * Counts the keys, and replies.
+     *
+     * @param needsNew false to use the last counts if new ones take long or fail
+     * @param reply makes the reply from the lines of the section
+     */
+    static void answer(
+            RespConnection connection,
+            Request request,
+            boolean needsNew,
+            Function<String, Consumer<RespWriter>> reply) {
+        new KeyspaceInfo(connection, request, needsNew, reply).start(Consistency.STALE);
     }
 
-    private static String ofStore(RespConnection connection, int number) {
+    /** Returns the lines from the last counts. */
+    static String last(RespConnection connection) {
         KeyValueService keys = connection.server().keys();
-        return line(number, keys.keysAtMost(connection.login().caller()), keys.keysWithDeadline());
+        Caller caller = connection.login().caller();
+        return lines(ranges(connection).stream()
+                .map(ranges -> keys.lastCount(caller, ranges))
+                .toList());
     }
 
-    private static String line(int number, long keys, long expires) {
-        return keys == 0 ? "" : "db" + number + ":keys=" + keys + ",expires=" + expires + ",avg_ttl=0\r\n";
+    /** Below the level that the other databases need, the first one is the whole store. */
+    private static List<List<KeyRange>> ranges(RespConnection connection) {
+        int count = connection.server().keys().hasRedisLevel()
+                ? connection.database().count()
+                : 1;
+        return IntStream.range(0, count)
+                .mapToObj(number -> Database.of(number, count).ranges(new byte[0]))
+                .toList();
+    }
+
+    private static String lines(List<KeyCount> counts) {
+        StringBuilder lines = new StringBuilder();
+        for (int number = 0; number < counts.size(); number++) {
+            KeyCount count = counts.get(number);
+            if (count.keys() > 0) {
+                lines.append(
+                        "db" + number + ":keys=" + count.keys() + ",expires=" + count.expires() + ",avg_ttl=0\r\n");
+            }
+        }
+        return lines.toString();
     }
 
     @Override
     void begin(ReadTerms terms) {
-        int count = connection().database().count();
-        List<Operation> counts = new ArrayList<>();
-        for (int number = 0; number < count; number++) {
-            counts.add(new Count(Database.of(number, count)));
-        }
-        connection().server().keys().read(connection().login().caller(), counts, terms, this);
+        long now = connection().loop().now();
+        long left = terms.deadlineNanos() - now;
+        long deadline = now + (needsNew ? left : Math.min(PATIENCE_NANOS, left / 2));
+        connection()
+                .server()
+                .keys()
+                .count(connection().login().caller(), new ReadTerms(terms.consistency(), null, null, deadline), this);
     }
 
     @Override
-    public void results(List<Result> counts) {
-        StringBuilder lines = new StringBuilder();
-        for (int number = 0; number < counts.size(); number++) {
-            long both = counts.get(number).number();
-            int keys = (int) both;
-            lines.append(keys > COUNTED_MAX ? ofStore(connection(), number) : line(number, keys, both >> Integer.SIZE));
-        }
-        Plan plan = reply.apply(lines.toString());
-        reply(REPLY_BYTES, out -> plan.reply().write(List.of(), connection().server()::now, out));
+    public List<List<KeyRange>> ranges() {
+        return ranges(connection());
     }
 
-    /** The lower half of the number counts the keys, and the upper half those with a deadline. */
-    private record Count(Database database) implements Operation {
+    @Override
+    public boolean needsNew() {
+        return needsNew;
+    }
 
-        @Override
-        public List<byte[]> keys() {
-            return List.of();
+    @Override
+    public void counts(List<KeyCount> counts) {
+        Consumer<RespWriter> made;
+        try {
+            made = reply.apply(lines(counts));
+        } catch (ServiceException e) { // Such as a secret that has expired meanwhile.
+            failed(e);
+            return;
         }
-
-        @Override
-        public boolean onlyReads() {
-            return true;
-        }
-
-        @Override
-        public Result apply(KeyView view) {
-            List<byte[]> found = new ArrayList<>();
-            for (KeyRange range : database.ranges(new byte[0])) {
-                view.scanKeys(range, (key, type) -> found.add(key) && found.size() <= COUNTED_MAX);
-            }
-            long expires = 0;
-            for (byte[] key : found.size() > COUNTED_MAX ? List.<byte[]>of() : found) {
-                StoredValue value = view.find(key);
-                expires += value == null || value.deadlineMicros() == 0 ? 0 : 1;
-            }
-            return Result.of(expires << Integer.SIZE | found.size());
-        }
+        reply(REPLY_BYTES, made);
     }
 }

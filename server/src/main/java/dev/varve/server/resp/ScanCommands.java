@@ -7,9 +7,11 @@ import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.redis.KeySearch;
 import dev.varve.service.Caller;
+import dev.varve.service.CountsReader;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,17 +34,13 @@ final class ScanCommands {
     private static final int SCAN_BYTES_MAX = 4 << 20;
     private static final int COUNT_MAX = 100_000;
 
-    /** {@code DBSIZE} estimates the size of the first database beyond so many keys, if the user may read all keys. */
-    private static final int COUNTED_MAX = 100_000;
-
+    private static final int REPLY_BYTES = 256;
     private static final byte[] ALL = {};
 
     private ScanCommands() {}
 
     /** A command that goes through keys. {@link #name} and {@link #end} run on threads that may wait for the disk. */
     private abstract static class KeysReply extends PendingRead implements KeysReader {
-
-        private static final int REPLY_BYTES = 256;
 
         final Database database;
         private final byte[] prefix;
@@ -69,16 +67,13 @@ final class ScanCommands {
             return name(database.name(key), type);
         }
 
-        /** Below the level that the other databases need, the first one is the whole store. */
         @Override
         public final List<KeyRange> ranges() {
-            boolean whole =
-                    database.number() == 0 && !connection().server().keys().hasRedisLevel();
-            return (whole ? Database.of(0, 1) : database).ranges(prefix);
+            return rangesOf(connection(), database, prefix);
         }
 
         final void start() {
-            start(connection().session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
+            start(consistency(connection()));
         }
 
         @Override
@@ -115,6 +110,16 @@ final class ScanCommands {
         final Runnable replying(Consumer<RespWriter> reply) {
             return () -> reply(REPLY_BYTES, reply);
         }
+    }
+
+    /** Below the level that the other databases need, the first one is the whole store. */
+    private static List<KeyRange> rangesOf(RespConnection connection, Database database, byte[] prefix) {
+        boolean whole = database.number() == 0 && !connection.server().keys().hasRedisLevel();
+        return (whole ? Database.of(0, 1) : database).ranges(prefix);
+    }
+
+    private static Consistency consistency(RespConnection connection) {
+        return connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
     }
 
     private static long memoryOf(byte[] key) {
@@ -246,23 +251,36 @@ final class ScanCommands {
     }
 
     static void dbsize(RespConnection connection, Request request, Arguments arguments) {
-        Caller caller = connection.login().caller();
-        new KeysReply(connection, request, ALL, 0, 0) {
-            private long count;
-            private long estimate;
+        new Size(connection, request).start(consistency(connection));
+    }
 
-            @Override
-            boolean name(byte[] key, Supplier<KeyType> type) {
-                if (count++ == COUNTED_MAX && database.number() == 0) {
-                    estimate = connection.server().keys().keysAtMost(caller);
-                }
-                return estimate == 0;
-            }
+    private static final class Size extends PendingRead implements CountsReader {
 
-            @Override
-            public Runnable end() {
-                return replying(out -> out.integer(Math.max(estimate, count)));
-            }
-        }.start();
+        private final Database database;
+
+        Size(RespConnection connection, Request request) {
+            super(connection, request);
+            this.database = connection.database();
+        }
+
+        @Override
+        void begin(ReadTerms terms) {
+            connection().server().keys().count(connection().login().caller(), terms, this);
+        }
+
+        @Override
+        public List<List<KeyRange>> ranges() {
+            return List.of(rangesOf(connection(), database, ALL));
+        }
+
+        @Override
+        public boolean needsNew() {
+            return true;
+        }
+
+        @Override
+        public void counts(List<KeyCount> counts) {
+            reply(REPLY_BYTES, out -> out.integer(counts.getFirst().keys()));
+        }
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
+import dev.varve.redis.CommandException;
 import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.server.metrics.ProcessUsage;
@@ -46,16 +47,43 @@ final class ServerInfo {
 
     static void info(RespConnection connection, Request request, Arguments arguments) {
         Set<Section> asked = asked(arguments);
-        if (asked.contains(Section.KEYSPACE)) {
-            KeyspaceInfo.answer(connection, request, keyspace -> info(connection, asked, keyspace));
+        if (countsKeys(connection, asked)) {
+            KeyspaceInfo.answer(connection, request, asked.size() == 1, keyspace -> {
+                Plan plan = info(connection, asked, keyspace);
+                return out -> plan.reply().write(List.of(), connection.server()::now, out);
+            });
         } else {
             connection.plans().run(request, info(connection, asked, ""));
         }
     }
 
+    /**
+     * Counts the keys and then queues the command, since {@code EXEC} cannot wait for a count. Returns false, with
+     * nothing done, unless the command is an {@code INFO} that shows them.
+     */
+    static boolean countsAndQueues(
+            RespConnection connection, Request request, RespCommand command, Arguments arguments) {
+        if (!command.name().equals("info") || !countsKeys(connection, asked(arguments))) {
+            return false;
+        }
+        KeyspaceInfo.answer(connection, request, false, _ -> {
+            try {
+                connection.queue().add(command, arguments);
+                return out -> out.simple("QUEUED");
+            } catch (CommandException e) {
+                return out -> out.error(e.reply());
+            }
+        });
+        return true;
+    }
+
     static Plan infoInTransaction(RespConnection connection, Arguments arguments) {
         Set<Section> asked = asked(arguments);
-        return info(connection, asked, asked.contains(Section.KEYSPACE) ? KeyspaceInfo.ofStore(connection) : "");
+        return info(connection, asked, countsKeys(connection, asked) ? KeyspaceInfo.last(connection) : "");
+    }
+
+    private static boolean countsKeys(RespConnection connection, Set<Section> asked) {
+        return asked.contains(Section.KEYSPACE) && KeyspaceInfo.isShown(connection);
     }
 
     private static Set<Section> asked(Arguments arguments) {

@@ -7,6 +7,8 @@ import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.metrics.Protocol;
 import dev.varve.server.metrics.Tally;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -133,6 +135,26 @@ class InfoTest extends WaitingFixture {
         assertThat(call(other, "INFO"))
                 .contains("aof_last_write_status:ok", "maxclients:10000")
                 .containsPattern("# CPU\r\nused_cpu_sys:[0-9.]+\r\nused_cpu_user:[0-9.]*[1-9]");
+    }
+
+    @Test
+    void theKeyspaceCountsKeysAndNeitherMembersNorVersions() throws Exception {
+        call(other, "RPUSH jobs" + " job".repeat(3000));
+        RedisSocket client = connect();
+        call(client, "SELECT 1");
+        String pages =
+                IntStream.range(0, 1500).mapToObj(i -> " page:" + i + " x").collect(Collectors.joining());
+        call(client, "MSET" + pages);
+        call(client, "MSET" + pages);
+        call(client, "EXPIRE page:7 1000");
+        String jobs = "db0:keys=1,expires=0,avg_ttl=0\r\n";
+        assertThat(call(other, "INFO keyspace")).endsWith(jobs + "db1:keys=1500,expires=1,avg_ttl=0");
+
+        call(client, "DEL page:7");
+        call(other, "MULTI");
+        assertThat(call(other, "INFO keyspace")).isEqualTo("+QUEUED");
+        assertThat(call(other, "EXEC")).endsWith(jobs + "db1:keys=1499,expires=0,avg_ttl=0");
+        assertThat(call(client, "DBSIZE")).isEqualTo(":1499");
     }
 
     @Test

@@ -307,13 +307,17 @@ class RespUsersTest {
         try (RedisSocket root = connect(admin);
                 RedisSocket client = connect(app)) {
             WriteBatch keys = new WriteBatch().put("uncounted".getBytes(UTF_8), new byte[1]);
-            for (int i = 0; i < 101_000; i++) { // Beyond 100,000 it shows an estimate to users of all keys.
+            for (int i = 0; i < 101_000; i++) { // A sample skips nothing of so few keys.
                 keys.put(("count/" + i).getBytes(UTF_8), new byte[1]);
             }
             server.store().write(keys, Durability.LEADER);
             assertThat(client.call("DBSIZE")).isEqualTo(":101000");
             assertThat(client.call("INFO")).contains("redis_version:").doesNotContain("keys=");
-            assertThat(root.call("INFO")).contains("db0:keys=");
+            assertThat(root.call("INFO", "keyspace")).contains("db0:keys=");
+            try (RedisSocket monitor = connect(add(admin, "few", "{\"monitor\":true},{\"read\":\"count/9999\"}"))) {
+                assertThat(monitor.call("INFO", "keyspace")).doesNotContain("keys=");
+                assertThat(monitor.call("DBSIZE")).isEqualTo(":11");
+            }
             assertThat(client.call("SCAN", "0", "MATCH", "un*")).isEqualTo("*2 $1 0 *0");
             assertThat(client.call("EVAL", SET_SCRIPT, "1", "uncounted", "1")).startsWith("-NOPERM ");
             assertThat(client.call("COPY", "count/1", "uncounted")).startsWith("-NOPERM ");

@@ -29,7 +29,13 @@ public final class KeySample {
      * @param end the end of the keys that may be skipped, exclusive; null for the end of the range
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    public record Gap(long keys, long bytes, byte @Nullable [] end) {}
+    public record Gap(long keys, long bytes, byte @Nullable [] end) {
+
+        /** Returns a gap for a visitor that only counts keys. */
+        public static Gap ofKeys(long keys) {
+            return new Gap(keys, Stride.ANY_BYTES, null);
+        }
+    }
 
     /** Receives the sample. A weight is the number of similar entries for which one entry stands. */
     public interface Visitor {
@@ -37,8 +43,16 @@ public final class KeySample {
         /** Receives a key. Its bytes are those of the key and its value or head. */
         void key(byte[] key, long bytes, int weight);
 
+        /** Receives the deadline of the last key, if it has one. */
+        default void deadline(long deadlineMicros, int weight) {}
+
+        /** Returns whether the sample reads rows. */
+        default boolean wantsRows() {
+            return true;
+        }
+
         /** Receives a row of a key, which the sample itself may have skipped. Its bytes are suffix and value. */
-        void row(byte[] key, long bytes, int weight);
+        default void row(byte[] key, long bytes, int weight) {}
 
         /** Returns how much the sample may skip next; null for nothing. */
         @Nullable
@@ -57,11 +71,17 @@ public final class KeySample {
 
     private boolean lastIsHead;
 
-    KeySample(VersionSet versions, byte[] start, byte @Nullable [] end, long expiredMicros, Visitor visitor) {
+    KeySample(
+            VersionSet versions,
+            int keyspace,
+            byte[] start,
+            byte @Nullable [] end,
+            long expiredMicros,
+            Visitor visitor) {
         this.versions = versions;
         this.expiredMicros = expiredMicros;
         this.visitor = visitor;
-        this.keys = new Keyspace(Frames.USER, start, end);
+        this.keys = new Keyspace(keyspace, start, end);
         this.rows = new Keyspace(Frames.ROWS, start, end);
     }
 
@@ -71,7 +91,9 @@ public final class KeySample {
         try {
             if (version.number() != versionNumber) {
                 keys.open(version);
-                rows.open(version);
+                if (visitor.wantsRows()) {
+                    rows.open(version);
+                }
                 versionNumber = version.number();
             }
             for (int i = 0; i < entries; i++) {
@@ -97,8 +119,11 @@ public final class KeySample {
         lastIsHead = false;
         if (entry != null && (entry.deadlineMicros() == 0 || entry.deadlineMicros() > expiredMicros)) {
             lastIsHead = entry.attributes();
-            visitor.key(
-                    key, (long) key.length + entry.valueLength(), keys.cursor().weight());
+            int weight = keys.cursor().weight();
+            visitor.key(key, (long) key.length + entry.valueLength(), weight);
+            if (entry.deadlineMicros() != 0) {
+                visitor.deadline(entry.deadlineMicros(), weight);
+            }
         }
         keys.next();
     }

@@ -9,6 +9,7 @@ import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
@@ -464,7 +465,12 @@ public final class StateMachine implements Closeable {
      * @param expiredMicros leaves out the keys whose deadline is not later
      */
     public KeySample sample(byte[] start, byte @Nullable [] end, long expiredMicros, KeySample.Visitor visitor) {
-        return new KeySample(versions, start, end, expiredMicros, visitor);
+        return new KeySample(versions, Frames.USER, start, end, expiredMicros, visitor);
+    }
+
+    /** Like {@link #sample}, for the system keyspace. The visitor must want no rows. */
+    public KeySample sampleNotes(byte[] start, byte[] end, KeySample.Visitor visitor) {
+        return new KeySample(versions, Frames.SYSTEM, start, end, 0, visitor);
     }
 
     /** The visible client writes that the log still has. */

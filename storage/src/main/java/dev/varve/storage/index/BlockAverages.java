@@ -9,7 +9,7 @@ import java.nio.BufferUnderflowException;
  * What a data block of a table holds on average, measured on a few blocks.
  *
  * <p>A sample would miss a few large values among many small ones. But the manifest knows how many bytes a table points
- * to. If the measured blocks do not explain that sum, the table is {@link #UNEVEN}.
+ * to. If the measured blocks do not explain that sum, the table is {@linkplain #uneven uneven}.
  *
  * @param entries the entries of a block
  * @param bytes the size of their keys and values, wherever the values are stored
@@ -17,13 +17,15 @@ import java.nio.BufferUnderflowException;
  */
 record BlockAverages(long entries, long bytes, long unexplainedBytes) {
 
-    /** No block of the table stands for others, so a sample has to read all. */
-    static final BlockAverages UNEVEN = new BlockAverages(Long.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE);
-
     private static final int MEASURED_BLOCKS = 32;
 
     /** The part of a table's bytes that the measured blocks may fail to explain. */
     private static final double TOLERANCE = 0.04;
+
+    /** No block of the table stands for the bytes of others, so a sample of bytes has to read all. */
+    private static BlockAverages uneven(long entries) {
+        return new BlockAverages(entries, Long.MAX_VALUE, Long.MAX_VALUE);
+    }
 
     static BlockAverages measure(OpenTable table, TableInfo info) throws IOException {
         IndexPath path = new IndexPath(table);
@@ -31,8 +33,9 @@ record BlockAverages(long entries, long bytes, long unexplainedBytes) {
         for (boolean found = path.first(); found; found = path.next()) {
             blocks++;
         }
+        long entries = Math.ceilDiv(info.entries(), blocks);
         if (blocks < 2 * MEASURED_BLOCKS) {
-            return UNEVEN; // Measuring would cost as much as it saves.
+            return uneven(entries); // Measuring would cost as much as it saves.
         }
         Sums sums = new Sums();
         int measured = 0;
@@ -47,9 +50,8 @@ record BlockAverages(long entries, long bytes, long unexplainedBytes) {
         long pointedTo = info.bytesIn(info.segmentBytes().keySet());
         long unexplained = Math.abs(Math.round(scale * sums.pointedTo) - pointedTo);
         return unexplained > TOLERANCE * scale * sums.bytes
-                ? UNEVEN
-                : new BlockAverages(
-                        Math.ceilDiv(info.entries(), blocks), Math.ceilDiv(sums.bytes, measured), unexplained);
+                ? uneven(entries)
+                : new BlockAverages(entries, Math.ceilDiv(sums.bytes, measured), unexplained);
     }
 
     private static final class Sums {

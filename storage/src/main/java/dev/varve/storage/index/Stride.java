@@ -21,6 +21,9 @@ public final class Stride {
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public record Limit(long entries, long bytes, byte[] end) {}
 
+    /** The limit of bytes for a sample that only counts entries. */
+    public static final long ANY_BYTES = Long.MAX_VALUE;
+
     /** Large values that a table may hide must not outweigh so many groups: they may all be within the limit. */
     private static final int UNEXPLAINED_GROUPS = 8;
 
@@ -52,10 +55,13 @@ public final class Stride {
             return;
         }
         BlockAverages block = Objects.requireNonNull(table).averages();
-        if (block.unexplainedBytes() > UNEXPLAINED_GROUPS * limit.bytes()) {
-            return;
+        long most = limit.entries() / block.entries();
+        if (limit.bytes() != ANY_BYTES) {
+            if (block.unexplainedBytes() > UNEXPLAINED_GROUPS * limit.bytes()) {
+                return;
+            }
+            most = Math.min(most, limit.bytes() / block.bytes());
         }
-        long most = Math.min(limit.entries() / block.entries(), limit.bytes() / block.bytes());
         long wanted = most < 2 ? 1 : random.nextLong(most / 2, most + 1);
         int blocks = 1;
         while (blocks < wanted && advance(path, limit)) {
