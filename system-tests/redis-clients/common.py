@@ -79,8 +79,9 @@ class Node:
         self.log = directory / f"{self.name}.log"
         peers = ",".join(f"n{i + 1}=127.0.0.1:{first_port + 3 + i}" for i in range(count))
         self.command = [
-            VARVE, "server", f"--data={directory / self.name}", f"--memory={memory}", f"--node-id={self.name}",
+            VARVE, "server", f"--data={directory / self.name}", f"--node-id={self.name}",
             f"--http=127.0.0.1:{first_port + index}", f"--resp=127.0.0.1:{self.redis}"]
+        self.command += [f"--memory={memory}"] if memory else []
         if count > 1:
             self.command += [f"--raft=127.0.0.1:{first_port + 3 + index}", f"--peers={peers}"]
             self.command += ["--bootstrap"] if index == 0 else []

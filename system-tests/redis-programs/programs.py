@@ -10,7 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 PACKAGES = [
     "redis-server", "python3-celery", "python3-rq", "python3-django-redis", "python3-channels-redis", "ruby-sidekiq",
     "ruby-activesupport", "ruby-actioncable", "php-cli", "php-redis", "php-predis", "php-laravel-framework",
-    "php-symfony-messenger", "php-symfony-redis-messenger", "haproxy", "faketime"]
+    "php-symfony-cache", "php-symfony-messenger", "php-symfony-redis-messenger", "haproxy", "faketime"]
 
 NPM = ["bullmq@6.9.0", "bull@4.16.5", "ioredis@6.2.0", "socket.io@4.8.4", "socket.io-client@4.8.4",
        "@socket.io/redis-adapter@8.3.0", "redlock@4.2.0", "rate-limiter-flexible@11.7.1"]
