@@ -44,6 +44,7 @@ import dev.varve.storage.versions.EntryHead;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
+import dev.varve.storage.versions.RowListener;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import dev.varve.storage.versions.SnapshotRegistry;
 import dev.varve.storage.versions.ValueReader;
@@ -405,6 +406,30 @@ public final class StateMachine implements Closeable {
      */
     public @Nullable IndexEntry peek(int keyspace, byte[] key) throws IOException {
         return visible.peek(keyspace, key);
+    }
+
+    /** Adds a listener unless it is known. Returns the revision after which it learns of every change of rows. */
+    public long listenToRows(RowListener listener) {
+        return applier.listenToRows(listener);
+    }
+
+    /**
+     * Returns whether a key existed at a revision, for a {@link RowListener}. Returns null if memory does not tell.
+     *
+     * @param revision is applied, and is not older than the visible one
+     */
+    public @Nullable Boolean existedResident(int keyspace, byte[] key, long revision) {
+        return visible.existedResident(keyspace, key, revision);
+    }
+
+    /** The lowest revision that a snapshot has now, or may get later. */
+    public long oldestReadRevision() {
+        return visible.oldestRead();
+    }
+
+    /** The number of keys and rows that cursors have passed so far, deleted ones included. */
+    public long passedEntries() {
+        return visible.passedEntries();
     }
 
     /** True if clients have hardly used the store for some time; see {@link Quiet}. */

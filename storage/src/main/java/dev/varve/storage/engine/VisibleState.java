@@ -180,6 +180,31 @@ final class VisibleState implements Closeable {
         }
     }
 
+    /** See {@link StateMachine#existedResident}. */
+    @Nullable
+    Boolean existedResident(int keyspace, byte[] key, long applied) {
+        byte[] indexKey = IndexKey.of(keyspace, key);
+        Version version = versions.acquire();
+        try {
+            IndexEntry entry = find(version, indexKey, BloomFilter.hash(indexKey, indexKey.length), applied, true);
+            return (entry != null && entry.isCold()) ? null : Boolean.valueOf(entry != null && !entry.isTombstone());
+        } catch (IOException e) {
+            return null; // The next reader of the key reports the damage.
+        } finally {
+            versions.release(version);
+        }
+    }
+
+    /** See {@link StateMachine#oldestReadRevision}. */
+    long oldestRead() {
+        long visible = revision; // Read first, so that no snapshot falls between the two.
+        return Math.min(visible, snapshots.oldest(this::revision));
+    }
+
+    long passedEntries() {
+        return rangeLengths.passedEntries();
+    }
+
     /** The number of lookups of blocks during {@link #peek}. */
     long peekedBlocks() {
         return peekedBlocks.get();

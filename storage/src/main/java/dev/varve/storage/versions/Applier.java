@@ -64,6 +64,9 @@ public final class Applier {
     /** Consecutive range deletes of one write that the memtable does not have yet. Each addition copies its set. */
     private final List<RangeTombstones.Fragment> ranges = new ArrayList<>();
 
+    /** Guarded by the lock. */
+    private final List<RowListener> rowListeners = new ArrayList<>(1);
+
     private byte[] key = new byte[256];
     private int keyLength;
 
@@ -97,6 +100,19 @@ public final class Applier {
 
         /** The current frame of the cursor is about to be applied. */
         void applying(FrameCursor frame) throws IOException;
+    }
+
+    /** Adds a listener unless it is known. Returns the revision after which it learns of every change. */
+    public long listenToRows(RowListener listener) {
+        lock.lock();
+        try {
+            if (!rowListeners.contains(listener)) {
+                rowListeners.add(listener);
+            }
+            return applied().revision();
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** How far the log has been applied. */
@@ -176,6 +192,9 @@ public final class Applier {
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
         ranges.clear(); // An entry that has failed may have left some.
+        for (int i = 0; i < rowListeners.size(); i++) {
+            rowListeners.get(i).entry(entry.firstRevision());
+        }
         while (frames.next()) {
             if (frames.first() || frames.kind() != FrameKind.RANGE_DELETE || ranges.size() >= RANGES_AT_ONCE) {
                 endRanges(position);
@@ -204,6 +223,9 @@ public final class Applier {
     }
 
     private void add(FrameCursor frames, long revision, long framePosition, int checksum, long recordPosition) {
+        for (int i = 0; i < rowListeners.size() && frames.keyspace() == Frames.ROWS; i++) {
+            rowListeners.get(i).row(frames, revision);
+        }
         indexKey(frames);
         boolean put = frames.kind() == FrameKind.PUT;
         boolean inline = put && frames.valueLength() <= options.inlineValueBytes();
@@ -235,6 +257,9 @@ public final class Applier {
         byte[] end = to.length == 0 ? IndexKey.endOf(keyspace) : IndexKey.of(keyspace, to);
         if (Arrays.compareUnsigned(start, end) >= 0) {
             return;
+        }
+        for (int i = 0; i < rowListeners.size() && keyspace == Frames.ROWS; i++) {
+            rowListeners.get(i).range(from, to, revision);
         }
         keys.deleteRange(start, end, revision);
         ranges.add(new RangeTombstones.Fragment(start, end, new long[] {revision}));

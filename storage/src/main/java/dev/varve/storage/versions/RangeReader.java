@@ -76,6 +76,9 @@ public final class RangeReader implements Closeable {
     /** The number of deleted rows in the active memtable that this reader has passed. */
     private int deletedRows;
 
+    /** The number of keys that the current chunk has passed, deleted ones included. */
+    private int passed;
+
     private boolean exhausted;
     private boolean closed;
 
@@ -205,6 +208,8 @@ public final class RangeReader implements Closeable {
             versions.release(version);
         }
         chunks++;
+        lengths.countPassed(passed);
+        passed = 0;
         if (unread > 0) {
             chunk.clear();
             goBack(fromStart, fromEnd);
@@ -397,6 +402,7 @@ public final class RangeReader implements Closeable {
      * @param unflushed the active memtable if the entry is in it, else null
      */
     private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
+        passed++;
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
             if (unflushed != null && IndexKey.isRow(key, length) && ++deletedRows == DELETED_ROWS_MAX) {
                 unflushed.markSlow();
