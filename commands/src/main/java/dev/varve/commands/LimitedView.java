@@ -42,6 +42,9 @@ abstract class LimitedView implements KeyView {
     /** Returns the size of the changes that delete the rows of replaced collections. */
     abstract long deadRowBytes();
 
+    /** Lets rows leave a write that has become too large. */
+    abstract void makeRoom();
+
     /** Counts a value, rows or a message without a check. The size is negative if they leave the write. */
     final void countWritten(long bytes) {
         changedBytes += bytes;
@@ -49,8 +52,16 @@ abstract class LimitedView implements KeyView {
 
     /** Refuses a write that is too large, and reserves the memory of any other. */
     final void checkSize() {
+        makeRoom();
         limits().check("store", writtenBytes());
         prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+    }
+
+    /** Frees the memory of rows that have left the write, but keeps enough for the next pieces and the last write. */
+    final void holdForPieces() {
+        prior.holdLess(prior.readBytes
+                + heldBytes
+                + (1 + PendingCommand.LOG_COPIES) * (writtenBytes() + 2L * state.pieceBytes()));
     }
 
     final void countScannedKey() {

@@ -88,6 +88,7 @@ public final class LocalSequencer implements AutoCloseable {
                 SequencerLimits.defaults(),
                 valueBytes);
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
+        sequencer.raiseLevelBy(this::raise);
         raiseForDeadlines();
         time.start();
         sequencer.expiry().start();
@@ -115,6 +116,10 @@ public final class LocalSequencer implements AutoCloseable {
      * @param callback receives null once the store has the level, or why it has not
      */
     public void raise(int level, Consumer<@Nullable StoreException> callback) {
+        if (level <= store.state().clusterLevel()) {
+            callback.accept(null);
+            return;
+        }
         jumpFirst();
         write(ClusterLevel.row(level), callback);
     }

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowChanges;
@@ -83,6 +84,14 @@ final class PriorState implements ReadCosts {
         /** Called now and then by a slow run that computes. */
         void progressed();
 
+        /** Writes rows for a slow run, and waits for their commit. Returns why they were not written, or null. */
+        @Nullable
+        StoreException writePiece(PendingCommand command, WriteBatch rows);
+
+        /** Waits until the cluster has a level. Returns why it has not, or null. */
+        @Nullable
+        StoreException raiseLevel(int level);
+
         /** Returns what deletes the keys that have expired. */
         KeyExpiry expiry();
     }
@@ -151,6 +160,21 @@ final class PriorState implements ReadCosts {
 
     /** When the run first read the clock, less its waits for the disk until then; null before that. */
     private @Nullable Long computesSinceNanos;
+
+    /** The waits for the disk until the last piece that has restarted the clock. */
+    private long earlierDiskNanos;
+
+    private @Nullable PieceWriter pieces;
+
+    /** The index of the operation that has written the first piece, or -1. */
+    private int largeOperation = -1;
+
+    /** The index of the operation that is being applied. */
+    int operation;
+
+    /** Why the run has failed in a way that no operation may catch, or null. */
+    @Nullable
+    StoreException failure;
 
     /** The key whose head was read last, and that head. A run may look at many heads, and keeps only this one. */
     private @Nullable Key headKey;
@@ -583,7 +607,7 @@ final class PriorState implements ReadCosts {
     }
 
     private void requireTime() {
-        long nanos = state.nanos() - Math.min(diskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
+        long nanos = state.nanos() - Math.min(diskNanos - earlierDiskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
         computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
         long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
         if (excessNanos > 0 && !command.command.has(operation -> operation.extraNanos() >= excessNanos)) {
@@ -591,6 +615,64 @@ final class PriorState implements ReadCosts {
                     StoreException.Kind.TOO_LARGE,
                     "the write has computed for more than " + COMPUTE_SECONDS_MAX + " s, which is the limit beside "
                             + READ_SECONDS_MAX + " s for reads; nothing was written. Send it in parts");
+        }
+    }
+
+    // ---- Large writes ----
+
+    /** Returns what writes rows ahead of the command. */
+    PieceWriter pieces() {
+        pieces = pieces == null ? new PieceWriter(command, this, host, state) : pieces;
+        return pieces;
+    }
+
+    /** Returns whether the command may delete a range with this key. That would delete its own pieces, too. */
+    boolean mayDeleteRangeWith(byte[] key) {
+        return command.ranges.stream().anyMatch(range -> range.contains(key));
+    }
+
+    /** Returns the generations under which the run may have written pieces. */
+    List<Generation> pieceGenerations() {
+        return pieces == null ? List.of() : pieces.generations();
+    }
+
+    /** One operation of a command may take any time while it writes pieces. Any further ones share the time limit. */
+    void wrotePiece() {
+        largeOperation = largeOperation < 0 ? operation : largeOperation;
+        if (largeOperation == operation) {
+            computesSinceNanos = null;
+            earlierDiskNanos = diskNanos;
+        }
+        requireTime();
+        host.progressed();
+    }
+
+    /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */
+    void requireLevel(int level) {
+        beforeDisk();
+        StoreException refusal = host.raiseLevel(level);
+        afterDisk();
+        if (refusal != null) {
+            throw abort(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write exceeds the limit of " + state.batchBytesMax() + " bytes (--max-batch-bytes), and so"
+                            + " needs level " + level + ": " + refusal.getMessage(),
+                    refusal));
+        }
+    }
+
+    /** Returns the error that ends the run with a failure. */
+    Stop abort(StoreException reason) {
+        failure = reason;
+        return new Stop();
+    }
+
+    // ---- Memory ----
+
+    /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
+    void holdLess(long bytes) {
+        if (!memory.hasWaited(command)) {
+            memory.reduce(command, bytes + computedKeyBytes);
         }
     }
 

@@ -2,6 +2,9 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.Patch;
+import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -14,19 +17,23 @@ import dev.varve.storage.io.OwnedThread;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes the rows that no head owns, on the node that leads. A plain put or delete reads nothing, so it can replace a
- * head and leave the rows behind.
+ * Deletes the rows that no head owns, and folds patches, on the node that leads. A plain put or delete reads nothing,
+ * so it can replace a head and leave the rows behind. A large write that fails leaves its pieces.
  *
- * <p>A pass seeks from one generation to the next, and then reads the head of its key. A generation that is not the
- * head's never returns, so the sweeper needs no lock. Thread-safe.
+ * <p>A pass seeks from one generation to the next, and then reads the head of its key. For each other generation than
+ * the head's it submits a command that names the key. So a command that still writes these rows ends first.
+ * Thread-safe.
  */
 public final class RowSweeper implements AutoCloseable {
 
@@ -48,17 +55,39 @@ public final class RowSweeper implements AutoCloseable {
     private static final byte[] FIRST_ROW = {};
     private static final byte[] END_OF_ROWS = endOfRows();
 
-    /** Deletes all rows of some generations. */
-    private record DropRows(List<Generation> generations) implements Operation {
+    private static final Result DROPPED = new Result(null, 1, null);
+    private static final Result FOLDING = new Result(null, 2, null);
+    private static final Result DONE = new Result(null, 0, null);
+
+    /** Deletes the rows of a generation that the head does not name, or folds a piece of its patch. */
+    private record Sweep(Generation generation, StateReader state) implements Operation {
+
         @Override
         public List<byte[]> keys() {
-            return List.of();
+            return List.of(generation.key());
         }
 
         @Override
-        public Result apply(KeyView view) {
-            generations.forEach(((WriteView) view)::dropRows);
-            return Result.of(true);
+        public Result apply(KeyView keys) {
+            WriteView view = (WriteView) keys;
+            PriorState prior = view.prior();
+            PriorState.Key key = prior.key(generation.key(), PriorState.Need.HEAD);
+            Head head = key.isHead ? prior.head(key) : null;
+            long number = generation.number();
+            if (head != null && head.generation() == number) {
+                return DONE;
+            } else if (head == null || head.patch() != number || number == 0) {
+                view.dropRows(generation);
+                return DROPPED;
+            }
+            prior.requireCommitted(key);
+            RowChanges fold = new Patch(new Generation(key.key, head.generation()), number)
+                    .nextFold(new StoredRows(state.keys(), prior), state.pieceBytes());
+            if (fold.isEmpty()) {
+                return DONE;
+            }
+            view.fold(fold);
+            return FOLDING;
         }
     }
 
@@ -67,6 +96,9 @@ public final class RowSweeper implements AutoCloseable {
     private final OwnedThread thread = OwnedThread.patient("varve-row-sweeper", this::run);
     private final AtomicLong swept = new AtomicLong();
     private volatile boolean leads = true;
+
+    /** The generations of runs that have written pieces, and have ended. */
+    private final Queue<Generation> ended = new ConcurrentLinkedQueue<>();
 
     /** The longest time from now to the next pass that somebody has asked for, or the largest number. */
     private final AtomicLong wantedNanos = new AtomicLong(FIRST_PASS_NANOS);
@@ -95,6 +127,14 @@ public final class RowSweeper implements AutoCloseable {
     /** Makes a pass as soon as possible. */
     public void sweepNow() {
         want(0);
+    }
+
+    /** Looks at the generations of a run that has ended, without a pass. */
+    void sweepSoon(List<Generation> generations) {
+        if (!generations.isEmpty()) {
+            ended.addAll(generations);
+            thread.wake();
+        }
     }
 
     /** Returns of how many collections this node has deleted the rows since its start. */
@@ -131,6 +171,9 @@ public final class RowSweeper implements AutoCloseable {
     private void run() {
         long dueNanos = state.nanos() + PASS_NANOS;
         while (!thread.isStopping()) {
+            if (!sweep(new ArrayList<>())) {
+                want(RETRY_NANOS);
+            }
             long now = state.nanos();
             long leftNanos = Math.min(dueNanos - now, wantedNanos.getAndSet(Long.MAX_VALUE));
             if (leftNanos > 0) {
@@ -148,9 +191,9 @@ public final class RowSweeper implements AutoCloseable {
         try {
             byte[] from = FIRST_ROW;
             while (from != null && leads) {
-                List<Generation> dead = new ArrayList<>();
-                from = step(from, dead);
-                if (!dead.isEmpty() && !drop(dead)) {
+                List<Generation> foreign = new ArrayList<>();
+                from = step(from, foreign);
+                if (!sweep(foreign)) {
                     return false;
                 }
                 from = from != null && thread.pause(STEP_PAUSE_NANOS) ? from : null;
@@ -162,11 +205,11 @@ public final class RowSweeper implements AutoCloseable {
         }
     }
 
-    /** Collects dead generations. Returns where the next step begins, or null after the last generation. */
-    private byte @Nullable [] step(byte[] first, List<Generation> dead) {
+    /** Collects the generations that no head has as its own. Returns where the next step begins, or null. */
+    private byte @Nullable [] step(byte[] first, List<Generation> foreign) {
         byte[] from = first;
-        long roomBytes = state.batchBytesMax() / 2;
-        for (int i = 0; i < STEP_GENERATIONS && roomBytes >= 0; i++) {
+
+        for (int i = 0; i < STEP_GENERATIONS; i++) {
             Generation generation;
             try (StoredCursor rows = state.keys().rows(from, END_OF_ROWS, Order.ASCENDING, false)) {
                 if (!rows.next()) {
@@ -174,16 +217,15 @@ public final class RowSweeper implements AutoCloseable {
                 }
                 generation = Generation.ofRow(rows.key());
             }
-            if (isDead(generation)) {
-                dead.add(generation);
-                roomBytes -= 3L * generation.start().length; // Two bounds, and the frame.
+            if (isForeign(generation)) {
+                foreign.add(generation);
             }
             from = generation.end();
         }
         return from;
     }
 
-    private boolean isDead(Generation generation) {
+    private boolean isForeign(Generation generation) {
         try {
             Head head = Head.of(state.keys().key(generation.key(), -1, false));
             return head == null || head.generation() != generation.number();
@@ -192,18 +234,46 @@ public final class RowSweeper implements AutoCloseable {
         }
     }
 
-    /** Deletes the rows, and waits for the outcome. Returns false if they stay. */
-    private boolean drop(List<Generation> dead) {
-        AtomicReference<@Nullable Outcome> outcome = new AtomicReference<>();
-        sequencer.submit(new Write().add(new DropRows(dead)).command(Sender.SYSTEM), Durability.MAJORITY, answer -> {
-            swept.addAndGet(answer instanceof Outcome.Committed ? dead.size() : 0);
-            outcome.set(answer);
-            thread.wake();
-        });
-        while (outcome.get() == null && !thread.isStopping()) {
+    /** Sweeps some generations, and those of the runs that end meanwhile. Returns false if rows stay. */
+    private boolean sweep(List<Generation> first) {
+        boolean complete = true;
+        List<Generation> left = first;
+        while (!thread.isStopping()) {
+            while (left.size() < STEP_GENERATIONS && !ended.isEmpty()) {
+                left.add(ended.remove());
+            }
+            if (left.isEmpty()) {
+                return complete;
+            }
+            Queue<Generation> folding = new ConcurrentLinkedQueue<>();
+            complete &= sweepOnce(left, folding);
+            left = new ArrayList<>(folding);
+        }
+        return false;
+    }
+
+    /** Submits one command for each generation, and waits for all. Returns false if one has failed. */
+    private boolean sweepOnce(List<Generation> generations, Queue<Generation> folding) {
+        AtomicInteger answered = new AtomicInteger();
+        AtomicBoolean failed = new AtomicBoolean();
+        for (Generation generation : generations) {
+            Command command = new Write().add(new Sweep(generation, state)).command(Sender.SYSTEM);
+            sequencer.submit(command, Durability.MAJORITY, outcome -> {
+                if (!(outcome instanceof Outcome.Committed done)) {
+                    failed.set(true);
+                } else if (done.results().getFirst().equals(FOLDING)) {
+                    folding.add(generation);
+                } else if (done.results().getFirst().equals(DROPPED)) {
+                    swept.incrementAndGet();
+                }
+                answered.incrementAndGet();
+                thread.wake();
+            });
+        }
+        while (answered.get() < generations.size() && !thread.isStopping()) {
             thread.await(PASS_NANOS);
         }
-        return outcome.get() instanceof Outcome.Committed;
+        return !failed.get();
     }
 
     /** Ends the sweep, and waits for the thread. */

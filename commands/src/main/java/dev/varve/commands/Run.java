@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One attempt to decide a command: it checks the name and the conditions, applies the operations, and encodes the
- * changes. A run has no side effects, so the sequencer may drop it and start again. It ends with {@link #effects} to
+ * changes. Nobody sees what a run does, so the sequencer may drop it and start again. It ends with {@link #effects} to
  * propose, with an {@link #answer} that needs no write, or because its {@link PriorState} has stopped it.
  *
  * <p>One thread at a time uses a run, and the sequencer's lock hands it over.
@@ -84,7 +84,9 @@ final class Run {
                 }
             }
         } catch (PriorState.Stop stop) {
-            // The prior state has the reason.
+            if (prior.failure != null) { // Otherwise the prior state tells what the command waits for.
+                fail(prior.failure);
+            }
         } catch (StoreException e) {
             fail(e);
         } catch (Throwable e) {
@@ -242,6 +244,7 @@ final class Run {
         long resultBytes = 0;
         for (int i = 0; i < command.operations().size(); i++) {
             Operation operation = command.operations().get(i);
+            prior.operation = i;
             Result result = operation.apply(view);
             if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
                 throw result.failure() == Result.Failure.WRONG_TYPE

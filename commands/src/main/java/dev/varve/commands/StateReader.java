@@ -91,6 +91,11 @@ public interface StateReader {
         return Thresholds.DEFAULTS;
     }
 
+    /** Returns the size of the pieces of a large write. */
+    default int pieceBytes() {
+        return Math.min(thresholds().pieceBytes(), batchBytesMax() / 4);
+    }
+
     /** Returns the revision of the present table of users. It grows with each change of a user. */
     long usersRevision();
 

@@ -96,6 +96,11 @@ final class ValueMemory {
         }
     }
 
+    /** Returns whether a command has had to wait for memory. */
+    synchronized boolean hasWaited(PendingCommand command) {
+        return Objects.requireNonNull(command.valueShare).waiter != null;
+    }
+
     /** Frees all that a command holds, and queues it. */
     synchronized void await(PendingCommand command) {
         Share share = Objects.requireNonNull(command.valueShare);

@@ -13,6 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -47,9 +49,9 @@ import org.jspecify.annotations.Nullable;
  * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
  * command is spared two thread switches.
  *
- * <p>{@link RequestTable} describes requests with a name, {@link UserBarrier} what happens when users change,
- * {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have expired, and {@link Outbox} when
- * a command is answered.
+ * <p>{@link PieceWriter} describes writes of any size, {@link RequestTable} requests with a name, {@link UserBarrier}
+ * what happens when users change, {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have
+ * expired, and {@link Outbox} when a command is answered.
  *
  * <h2>The committing thread</h2>
  *
@@ -71,6 +73,14 @@ public final class WriteSequencer {
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
 
+    /** Raises the level of the cluster. */
+    @FunctionalInterface
+    public interface Raising {
+
+        /** Passes null to the callback once the cluster has the level, or why it has not. */
+        void require(int level, Consumer<@Nullable StoreException> callback);
+    }
+
     private final StateReader state;
     private final Executor pool;
     private final int quickSteps;
@@ -86,6 +96,8 @@ public final class WriteSequencer {
     private volatile Proposer proposer;
 
     private volatile BiConsumer<Sender, List<KeyRange>> rangeDeletes = (sender, ranges) -> {};
+
+    private volatile Raising raising = (level, callback) -> callback.accept(null);
 
     /** The failure for new commands while the sequencer is suspended, or null. */
     @GuardedBy("lock")
@@ -382,6 +394,11 @@ public final class WriteSequencer {
         rangeDeletes = listener;
     }
 
+    /** Sets how a slow run gets the level that only its size shows it to need. */
+    public void raiseLevelBy(Raising way) {
+        raising = way;
+    }
+
     // ---- Under the lock: decisions.
 
     /** Processes ended writes and decides commands whose wait is over, until none are left. */
@@ -503,7 +520,7 @@ public final class WriteSequencer {
     /** Proposes that the deadlines up to a time have passed. Returns why that is not possible, or null. */
     @GuardedBy("lock")
     private @Nullable StoreException logTime(long micros) {
-        PendingCommand write = systemWrite();
+        PendingCommand write = systemWrite(outcome -> {});
         StoreException refusal = proposeSystem(write, new ExpiryTime(micros), new Expiries.Part());
         if (refusal == null) {
             expiryTimeMicros = micros;
@@ -519,7 +536,7 @@ public final class WriteSequencer {
             return null;
         }
         for (Expiries.Part part : expiries.parts()) {
-            StoreException refusal = proposeSystem(systemWrite(), part.keys()::addTo, part);
+            StoreException refusal = proposeSystem(systemWrite(outcome -> {}), part.keys()::addTo, part);
             if (refusal != null) {
                 return refusal;
             }
@@ -527,7 +544,7 @@ public final class WriteSequencer {
         return null;
     }
 
-    private PendingCommand systemWrite() {
+    private PendingCommand systemWrite(Consumer<Outcome> callback) {
         return new PendingCommand(
                 this,
                 state,
@@ -535,7 +552,7 @@ public final class WriteSequencer {
                 null,
                 Durability.MAJORITY,
                 NO_DEADLINE,
-                outcome -> {},
+                callback,
                 false);
     }
 
@@ -757,6 +774,7 @@ public final class WriteSequencer {
                 conclude(run);
             }
             settle();
+            sweeper.sweepSoon(run.prior.pieceGenerations());
             next = nextRun;
             endedRun = null;
             nextRun = null;
@@ -786,6 +804,40 @@ public final class WriteSequencer {
                     settleWhatIsLeft();
                 }
             }
+        }
+
+        @Override
+        public @Nullable StoreException writePiece(PendingCommand command, WriteBatch rows) {
+            CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+            PendingCommand write = systemWrite(outcome::complete);
+            Proposer log = proposer;
+            PreparedWrite prepared;
+            try {
+                prepared = write.prepare(log, rows, null);
+            } catch (StoreException e) {
+                return e;
+            }
+            lock.lock();
+            try {
+                if (!command.waiting) { // Its epoch has ended, and it has failed.
+                    outcome.complete(new Outcome.Failed(new StoreException(StoreException.Kind.CLOSED, "no leader")));
+                } else if (admission.enter(write)) {
+                    propose(write, new Effects(new WriteBatch(), null, log, prepared, null));
+                } else {
+                    outcome.complete(new Outcome.Failed(admission.overloaded(command.tenant())));
+                }
+            } finally {
+                lock.unlock();
+            }
+            act(settleWithLock());
+            return outcome.join() instanceof Outcome.Failed failed ? failed.failure() : null;
+        }
+
+        @Override
+        public @Nullable StoreException raiseLevel(int level) {
+            CompletableFuture<Optional<StoreException>> refusal = new CompletableFuture<>();
+            raising.require(level, failure -> refusal.complete(Optional.ofNullable(failure)));
+            return refusal.join().orElse(null);
         }
 
         @Override

@@ -23,11 +23,13 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +49,14 @@ final class WriteView extends LimitedView {
     /** The collections that operations have opened or created, unless they are replaced since. Null if none. */
     private @Nullable Map<HeldKey, Opened> opened;
 
+    /** Those of them whose changes would fill a piece, and that have written none. Null if none. */
+    private @Nullable Set<Opened> large;
+
+    /** What the changed keys take in the write, besides their values. */
+    private long keyBytes;
+
     private @Nullable DeadRows deadRows;
+    private @Nullable RowChanges fold;
     private List<KeyRange> deletedRanges = List.of();
     private List<Message> messages = List.of();
     private final DeadlineFrames deadlines = new DeadlineFrames();
@@ -114,10 +123,22 @@ final class WriteView extends LimitedView {
 
         @Override
         public void afterChange() {
+            if (rows.pendingBytes() >= state.pieceBytes()) {
+                if (rows.isInPieces()) {
+                    rows.writePieces(prior.pieces());
+                } else if (!prior.mayDeleteRangeWith(name.key)) {
+                    large = large == null ? new LinkedHashSet<>() : large;
+                    large.add(this);
+                }
+            }
+            count();
+            checkSize();
+        }
+
+        void count() {
             long bytes = rows.writeBytes();
             countWritten(bytes - countedBytes);
             countedBytes = bytes;
-            checkSize();
         }
     }
 
@@ -217,8 +238,9 @@ final class WriteView extends LimitedView {
         }
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
         Change change = new Change(before.existed, before.formerMicros, now);
-        changes.put(name, change);
+        keyBytes += changes.put(name, change) == null ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
         countWritten(change.stringBytes());
+        makeRoom();
         limits().check("store", writtenBytes());
     }
 
@@ -251,7 +273,7 @@ final class WriteView extends LimitedView {
             return;
         }
         Rows rows = open(from).rows;
-        limits().check("store", rows.sizeBytes() + rows.count() * to.length); // Before any row is read.
+
         Rows copy = create(to, source.type());
         copy.setFields(rows.fields());
         rows.forEach(row -> {
@@ -370,6 +392,9 @@ final class WriteView extends LimitedView {
     private void discard(Opened collection) {
         opened().remove(collection.name);
         collection.isReplaced = true;
+        if (large != null) {
+            large.remove(collection);
+        }
         countWritten(-collection.countedBytes);
     }
 
@@ -385,6 +410,21 @@ final class WriteView extends LimitedView {
     private DeadRows deadRows() {
         deadRows = deadRows == null ? new DeadRows() : deadRows;
         return deadRows;
+    }
+
+    @Override
+    void makeRoom() {
+        if (large == null
+                || large.isEmpty()
+                || writtenBytes() + keyBytes <= Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax())) {
+            return;
+        }
+        for (Opened collection : large) {
+            collection.rows.writePieces(prior.pieces());
+            collection.count();
+        }
+        large.clear();
+        holdForPieces();
     }
 
     @Override
@@ -463,6 +503,12 @@ final class WriteView extends LimitedView {
         deadRows().add(generation);
     }
 
+    /** Adds changes that move rows from a patch into its base. */
+    void fold(RowChanges rows) {
+        fold = rows;
+        countWritten(rows.sizeBytes());
+    }
+
     DeadlineFrames deadlines() {
         return deadlines;
     }
@@ -477,6 +523,9 @@ final class WriteView extends LimitedView {
         deadlines.addTo(batch);
         if (deadRows != null) {
             deadRows.addTo(batch);
+        }
+        if (fold != null) {
+            fold.addTo(CollectionChanges.of(batch));
         }
         changes.forEach((name, change) -> add(batch, name, change));
         if (!messages.isEmpty()) {

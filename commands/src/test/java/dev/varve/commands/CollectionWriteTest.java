@@ -359,13 +359,10 @@ final class CollectionWriteTest {
         long revision = log.revision();
         log.limits = new ValueLimits(10_000, 10_000);
 
-        assertRefused(done(Commands.transact(new Operation.Copy(A, B, true, true))), "--max-batch-bytes");
-        assertThat(log.rowReads).as("the head tells that a copy is too large").isZero();
-        assertRefused(change(view -> rows(view, A).put(ONE, new byte[10_000])), "--max-batch-bytes");
         assertRefused(
                 change(view -> {
-                    rows(view, A).put(ONE, new byte[6000]);
-                    view.publish(B, new byte[6000], false);
+                    rows(view, A).put(ONE, new byte[2000]);
+                    view.publish(B, new byte[9000], false);
                 }),
                 "--max-batch-bytes");
         assertRefused(change(view -> view.create(new byte[4097], KeyType.SET)), "the limit is 4096");

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 /** {@code XGROUP}: creates, moves and deletes groups and consumers. */
 final class GroupCommands {
 
+    /** So many pending entries of a deleted consumer are collected at a time. */
+    private static final int BATCH_ENTRIES = 256;
+
     private static final Subcommands SUBCOMMANDS = new Subcommands("xgroup")
             .add(
                     "create",
@@ -144,11 +147,13 @@ final class GroupCommands {
             group.deleteAllPending(); // One range, so the size of a write does not limit it.
         } else {
             Gathered<Pending> own = new Gathered<>(call.view());
-            group.scanPending(StreamId.MIN, StreamId.MAX, consumer, pending -> {
-                own.add(pending, pending.sizeBytes());
-                return true;
-            });
-            own.drain(group::acknowledge);
+            for (long left = pendingCount; left > 0; left -= BATCH_ENTRIES) {
+                group.scanPending(StreamId.MIN, StreamId.MAX, group.consumer(call.bytes(4)), pending -> {
+                    own.add(pending, pending.sizeBytes());
+                    return own.size() < BATCH_ENTRIES;
+                });
+                own.drain(group::acknowledge);
+            }
         }
         group.deleteConsumer(call.bytes(4));
         group.save();

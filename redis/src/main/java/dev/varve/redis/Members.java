@@ -3,8 +3,7 @@ package dev.varve.redis;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.NamedCollection;
-import java.util.List;
-import java.util.function.BiConsumer;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** What the commands of several types do in the same way. */
@@ -40,16 +39,21 @@ final class Members {
         out.integer(removed);
     }
 
-    /** Replaces the key that an argument names by a result, and replies with its size. An empty result deletes it. */
-    static <T> void store(
-            Call call, ReplyWriter out, int index, KeyType type, List<T> result, BiConsumer<Rows, T> add) {
-        byte[] key = call.key(index);
-        if (!result.isEmpty()) {
-            Rows rows = call.view().create(key, type);
-            result.forEach(member -> add.accept(rows, member));
-        } else if (call.view().type(key) != null) {
-            call.view().delete(key);
-        }
-        out.integer(result.size());
+    /**
+     * Replaces the key that an argument names by a result, and replies with its size. An empty result deletes it.
+     *
+     * @param fill adds the result to an empty collection, and returns its size. It may read the former rows of the key
+     */
+    static void store(Call call, ReplyWriter out, int index, KeyType type, ToLongFunction<Rows> fill) {
+        out.integer(fill.applyAsLong(call.view().create(call.key(index), type)));
+    }
+
+    /** Replaces the first key by the result of a combination. */
+    static void store(Call call, ReplyWriter out, KeyType type, SetAlgebra algebra, SetAlgebra.Kind kind) {
+        store(call, out, 1, type, rows -> {
+            NamedCollection members = NamedCollection.of(rows);
+            algebra.store(kind, members);
+            return members.size();
+        });
     }
 }

@@ -18,11 +18,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisCall implements EncodedOperation, Task {
 
+    /** An optional byte after the arguments, which version 0.3 ignores. */
+    private static final byte IN_PIPELINE = 1;
+
     private final RedisCommand command;
     private final Arguments arguments;
     private final boolean version3;
     private final RedisNode node;
     private final boolean untilKnown;
+    private final boolean inPipeline;
 
     /** The operations of a command that has a {@link PlanFunction}. They are made before any lock is taken. */
     private final @Nullable Plan plan;
@@ -36,15 +40,22 @@ public final class RedisCall implements EncodedOperation, Task {
      * @throws CommandException if the command is refused whatever the keys hold
      */
     public RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node) {
-        this(command, arguments, version3, node, false);
+        this(command, arguments, version3, node, false, false);
     }
 
-    private RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node, boolean untilKnown) {
+    private RedisCall(
+            RedisCommand command,
+            Arguments arguments,
+            boolean version3,
+            RedisNode node,
+            boolean untilKnown,
+            boolean inPipeline) {
         this.command = command;
         this.arguments = arguments;
         this.version3 = version3;
         this.node = node;
         this.untilKnown = untilKnown;
+        this.inPipeline = inPipeline;
         this.plan = command.function() instanceof PlanFunction planned
                 ? planned.planner().plan(arguments)
                 : null;
@@ -62,7 +73,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     /** Returns this call for a blocked client; see {@link #isRepeatedUntilKnown}. */
     public RedisCall untilKnown() {
-        return new RedisCall(command, arguments, version3, node, true);
+        return new RedisCall(command, arguments, version3, node, true, inPipeline);
     }
 
     @Override
@@ -164,12 +175,25 @@ public final class RedisCall implements EncodedOperation, Task {
         return untilKnown;
     }
 
+    @Override
+    public EncodedOperation inPipeline() {
+        return command.has(Flag.ANY_SIZE) ? new RedisCall(command, arguments, version3, node, untilKnown, true) : this;
+    }
+
+    @Override
+    public boolean isInPipeline() {
+        return inPipeline;
+    }
+
     // ---- Between nodes: docs/formats/raft-messages.md ----
 
     @Override
     public byte[] encode() {
-        ByteBuffer out = ByteBuffer.allocate(2 + arguments.encodedBytes());
+        ByteBuffer out = ByteBuffer.allocate(2 + arguments.encodedBytes() + (inPipeline ? 1 : 0));
         arguments.encode(out.put(RedisNode.CALL).put((byte) (version3 ? 3 : 2)));
+        if (inPipeline) {
+            out.put(IN_PIPELINE);
+        }
         return out.array();
     }
 
@@ -180,6 +204,6 @@ public final class RedisCall implements EncodedOperation, Task {
         if (command == null || !command.accepts(arguments.size())) {
             throw new IllegalArgumentException("unknown Redis command: " + arguments.shown(0));
         }
-        return new RedisCall(command, arguments, version3, node);
+        return new RedisCall(command, arguments, version3, node, false, in.hasRemaining() && in.get() == IN_PIPELINE);
     }
 }

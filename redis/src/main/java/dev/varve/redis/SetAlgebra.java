@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows.Row;
+import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +60,14 @@ final class SetAlgebra {
             }
         }
 
+        /** Visits all members. */
+        void visit(Consumer<Scored> action) {
+            forEach(member -> {
+                action.accept(member);
+                return true;
+            });
+        }
+
         private double score(Row row) {
             return members instanceof SortedSet ? SortedSet.score(row) : 1;
         }
@@ -68,6 +78,30 @@ final class SetAlgebra {
                 return sorted.score(name);
             }
             return members != null && members.contains(name) ? Double.valueOf(1) : null;
+        }
+    }
+
+    /** A new set or sorted set, which takes a result of any size. */
+    private record Target(NamedCollection members) {
+
+        void add(Scored member) {
+            if (members instanceof SortedSet sorted) {
+                sorted.put(member.name(), null, member.score());
+            } else {
+                ((MemberSet) members).add(member.name());
+            }
+        }
+
+        void merge(Scored member, Aggregate aggregate) {
+            if (members instanceof SortedSet sorted) {
+                Double present = sorted.score(member.name());
+                sorted.put(
+                        member.name(),
+                        present,
+                        present == null ? member.score() : aggregate.apply(present, member.score()));
+            } else {
+                add(member);
+            }
         }
     }
 
@@ -94,6 +128,30 @@ final class SetAlgebra {
             case DIFFERENCE -> subtract(keep);
         }
         return result;
+    }
+
+    /** Adds the result to an empty set or sorted set. It keeps no member in memory. */
+    void store(Kind kind, NamedCollection members) {
+        Target target = new Target(members);
+        switch (kind) {
+            case UNION ->
+                bySize().forEach(source -> source.visit(member -> target.merge(
+                        new Scored(member.name(), zeroIfNan(source.weight() * member.score())), aggregate)));
+            case INTERSECTION ->
+                intersect(member -> {
+                    target.add(member);
+                    return true;
+                });
+            case DIFFERENCE -> {
+                List<Source> probed = others(true);
+                sources.getFirst().visit(member -> {
+                    if (!isInAny(probed, member)) {
+                        target.add(member);
+                    }
+                });
+                others(false).forEach(other -> other.visit(member -> members.remove(member.name())));
+            }
+        }
     }
 
     /** Counts the members of the intersection, up to a limit. It keeps none of them. */
@@ -139,23 +197,29 @@ final class SetAlgebra {
 
     /** Looks each member of the first source up in the others. Sources that are much smaller are read once instead. */
     private void subtract(Predicate<Scored> result) {
-        Source first = sources.getFirst();
         Set<String> excluded = new HashSet<>();
-        List<Source> probed = new ArrayList<>();
-        for (Source other : sources.subList(1, sources.size())) {
-            if (other.size() > first.size() / Math.min(sources.size(), PROBES_PER_MEMBER_MAX)) {
-                probed.add(other);
-            } else {
-                other.forEach(member -> {
-                    Costs.keep(view, member.name());
-                    excluded.add(key(member));
-                    return true;
-                });
-            }
+        for (Source other : others(false)) {
+            other.visit(member -> {
+                Costs.keep(view, member.name());
+                excluded.add(key(member));
+            });
         }
-        first.forEach(member -> excluded.contains(key(member))
-                || probed.stream().anyMatch(other -> score(other, member) != null)
-                || result.test(member));
+        List<Source> probed = others(true);
+        sources.getFirst()
+                .forEach(member -> excluded.contains(key(member)) || isInAny(probed, member) || result.test(member));
+    }
+
+    /** Returns the sources that a difference subtracts: those into which it looks, or the much smaller ones. */
+    private List<Source> others(boolean probed) {
+        long smallSizeMax = sources.getFirst().size() / Math.min(sources.size(), PROBES_PER_MEMBER_MAX);
+        return sources.stream()
+                .skip(1)
+                .filter(other -> (other.size() > smallSizeMax) == probed)
+                .toList();
+    }
+
+    private boolean isInAny(List<Source> others, Scored member) {
+        return others.stream().anyMatch(other -> score(other, member) != null);
     }
 
     private @Nullable Double score(Source source, Scored member) {

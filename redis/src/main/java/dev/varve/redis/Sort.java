@@ -115,15 +115,11 @@ final class Sort {
             }
         }
         if (destination > 0) {
-            List<byte[]> stored =
-                    result.stream().map(value -> value == null ? EMPTY : value).toList();
-            Members.store(
-                    call,
-                    out,
-                    destination,
-                    KeyType.LIST,
-                    stored,
-                    (rows, value) -> new ElementList(rows).push(End.LAST, value));
+            Members.store(call, out, destination, KeyType.LIST, rows -> {
+                ElementList list = new ElementList(rows);
+                result.forEach(value -> list.push(End.LAST, value == null ? EMPTY : value));
+                return list.size();
+            });
             return;
         }
         out.array(result.size());

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.SetAlgebra.Kind.DIFFERENCE;
 import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
@@ -34,9 +35,27 @@ final class SortedSetCombinations {
                 .read("zinter", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.REPLY))
                 .read("zdiff", -3, reading, (call, out) -> combine(call, out, DIFFERENCE, Use.REPLY))
                 .read("zintercard", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.COUNT))
-                .write("zunionstore", -4, storing, (call, out) -> combine(call, out, UNION, Use.STORE), DENY_OOM)
-                .write("zinterstore", -4, storing, (call, out) -> combine(call, out, INTERSECTION, Use.STORE), DENY_OOM)
-                .write("zdiffstore", -4, storing, (call, out) -> combine(call, out, DIFFERENCE, Use.STORE), DENY_OOM);
+                .write(
+                        "zunionstore",
+                        -4,
+                        storing,
+                        (call, out) -> combine(call, out, UNION, Use.STORE),
+                        DENY_OOM,
+                        ANY_SIZE)
+                .write(
+                        "zinterstore",
+                        -4,
+                        storing,
+                        (call, out) -> combine(call, out, INTERSECTION, Use.STORE),
+                        DENY_OOM,
+                        ANY_SIZE)
+                .write(
+                        "zdiffstore",
+                        -4,
+                        storing,
+                        (call, out) -> combine(call, out, DIFFERENCE, Use.STORE),
+                        DENY_OOM,
+                        ANY_SIZE);
     }
 
     private static void combine(Call call, ReplyWriter out, Kind kind, Use use) {
@@ -65,7 +84,7 @@ final class SortedSetCombinations {
         SetAlgebra algebra = new SetAlgebra(call.view(), sources, aggregate);
         switch (use) {
             case COUNT -> out.integer(algebra.countIntersection(limit));
-            case STORE -> SortedSetCommands.store(call, out, algebra.compute(kind));
+            case STORE -> Members.store(call, out, KeyType.ZSET, algebra, kind);
             case REPLY -> {
                 List<Scored> members = algebra.compute(kind);
                 Scored.sort(call.view(), members);

@@ -243,15 +243,4 @@ final class SortedSetCommands {
         Rows rows = call.rows(index, KeyType.ZSET);
         return rows == null ? null : new SortedSet(rows);
     }
-
-    /** Replaces the first key by a sorted set of these members, and replies with their number. */
-    static void store(Call call, ReplyWriter out, List<Scored> members) {
-        Members.store(
-                call,
-                out,
-                1,
-                KeyType.ZSET,
-                members,
-                (rows, member) -> new SortedSet(rows).put(member.name(), null, member.score()));
-    }
 }

@@ -1,10 +1,12 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.Range;
@@ -13,6 +15,7 @@ import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The commands that read, count or remove a range of a sorted set. */
@@ -75,18 +78,26 @@ final class SortedSetRanges {
                 .read("zrevrangebyscore", -4, Keys.FIRST, (call, out) -> read(call, out, By.SCORE, LAST))
                 .read("zrangebylex", -4, Keys.FIRST, (call, out) -> read(call, out, By.NAME, FIRST))
                 .read("zrevrangebylex", -4, Keys.FIRST, (call, out) -> read(call, out, By.NAME, LAST))
-                .write("zrangestore", -5, Keys.FIRST_TWO.changingFirst(), SortedSetRanges::zrangestore, DENY_OOM)
+                .write(
+                        "zrangestore",
+                        -5,
+                        Keys.FIRST_TWO.changingFirst(),
+                        SortedSetRanges::zrangestore,
+                        DENY_OOM,
+                        ANY_SIZE)
                 .read("zcount", 4, Keys.FIRST, (call, out) -> count(call, out, By.SCORE), FAST)
                 .read("zlexcount", 4, Keys.FIRST, (call, out) -> count(call, out, By.NAME), FAST)
-                .write("zremrangebyrank", 4, Keys.FIRST, SortedSetRanges::zremrangebyrank)
-                .write("zremrangebyscore", 4, Keys.FIRST, (call, out) -> remove(call, out, By.SCORE))
-                .write("zremrangebylex", 4, Keys.FIRST, (call, out) -> remove(call, out, By.NAME));
+                .write("zremrangebyrank", 4, Keys.FIRST, SortedSetRanges::zremrangebyrank, ANY_SIZE)
+                .write("zremrangebyscore", 4, Keys.FIRST, (call, out) -> remove(call, out, By.SCORE), ANY_SIZE)
+                .write("zremrangebylex", 4, Keys.FIRST, (call, out) -> remove(call, out, By.NAME), ANY_SIZE);
     }
 
     private static void read(Call call, ReplyWriter out, @Nullable By by, @Nullable End from) {
         Query query = Query.parse(call, 1, by, from);
         if (query.by() != By.RANK) {
-            Scored.write(out, select(call, 1, query), query.withScores());
+            List<Scored> members = new ArrayList<>();
+            select(call, 1, query).accept(row -> members.add(Scored.kept(call.view(), row)));
+            Scored.write(out, members, query.withScores());
             return;
         }
         // The head tells the length of this reply, so the members need not be collected first.
@@ -103,28 +114,34 @@ final class SortedSetRanges {
     }
 
     private static void zrangestore(Call call, ReplyWriter out) {
-        SortedSetCommands.store(call, out, select(call, 2, Query.parse(call, 2, null, null)));
+        Consumer<Rows.Visitor> selection = select(call, 2, Query.parse(call, 2, null, null));
+        Members.store(call, out, 1, KeyType.ZSET, rows -> {
+            SortedSet target = new SortedSet(rows);
+            selection.accept(row -> {
+                target.put(SortedSet.nameOf(row), null, SortedSet.score(row));
+                return true;
+            });
+            return target.size();
+        });
     }
 
-    private static List<Scored> select(Call call, int key, Query query) {
-        List<Scored> members = new ArrayList<>();
-        Rows.Visitor keep = row -> members.add(Scored.kept(call.view(), row));
+    /** Checks the arguments and opens the set. Returns what visits the members that the query selects. */
+    private static Consumer<Rows.Visitor> select(Call call, int key, Query query) {
         if (query.by() == By.RANK) {
             Indexes ranks = Indexes.parse(call, key + 1);
             SortedSet set = SortedSetCommands.set(call, key);
-            if (set != null) {
-                set.visit(query.from(), ranks.first(set.size()), ranks.count(set.size()), keep);
-            }
-            return members;
+            return set == null
+                    ? _ -> {}
+                    : visitor -> set.visit(query.from(), ranks.first(set.size()), ranks.count(set.size()), visitor);
         }
         Range range = query.from() == FIRST
                 ? range(query.by(), call.bytes(key + 1), call.bytes(key + 2))
                 : range(query.by(), call.bytes(key + 2), call.bytes(key + 1));
         SortedSet set = SortedSetCommands.set(call, key);
-        if (set != null && query.offset() >= 0) {
-            set.visit(range, query.from(), query.offset(), query.limit() < 0 ? Long.MAX_VALUE : query.limit(), keep);
-        }
-        return members;
+        long countMax = query.limit() < 0 ? Long.MAX_VALUE : query.limit();
+        return set == null || query.offset() < 0
+                ? _ -> {}
+                : visitor -> set.visit(range, query.from(), query.offset(), countMax, visitor);
     }
 
     private static void count(Call call, ReplyWriter out, By by) {

@@ -18,6 +18,9 @@ public final class DeadRows {
         List<Head.Entry> outside = listed == null
                 ? List.of()
                 : listed.stream().filter(entry -> entry.value() == null).toList();
+        if (head.patch() != 0) {
+            add(new Generation(key, head.patch()));
+        }
         if (head.count() == 0 || (listed != null && outside.isEmpty())) {
             return;
         }
@@ -31,7 +34,7 @@ public final class DeadRows {
 
     /** Takes over the deletes by which a command has emptied a collection. */
     public void add(KeyRows emptied) {
-        changes.addDeletes(emptied.changes());
+        changes.addDeletes(emptied.finishChanges());
     }
 
     /** Deletes all rows of a generation by a range tombstone. */

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * value      = attributes head
  * attributes = (tag:u8 value:u8)* 0:u8            tag 1 is the type
  * head       = version:u8 generation:u64 rows:varint bytes:varint fields:bytes form
- * form       = 0:u8 | 1:u8 entry{rows}            large, or small
+ * form       = 0:u8 | 1:u8 entry{rows} | 2:u8 patch:u64     large, small, or large with a patch
  * entry      = suffix:bytes (0:u8 value:bytes | 1:u8 length:varint)
  * </pre>
  */
@@ -30,6 +30,7 @@ public final class Head {
     private static final byte TYPE_TAG = 1;
     private static final byte LARGE = 0;
     private static final byte SMALL = 1;
+    private static final byte PATCHED = 2;
     private static final byte INSIDE = 0;
     private static final byte OUTSIDE = 1;
 
@@ -56,6 +57,8 @@ public final class Head {
     private final long sizeBytes;
     private final byte[] fields;
 
+    private final long patch;
+
     /** Where the entries begin, or -1 in the large form. */
     private final int entriesOffset;
 
@@ -75,7 +78,9 @@ public final class Head {
         this.count = VarInt.get(in);
         this.sizeBytes = VarInt.get(in);
         this.fields = bytes(in);
-        this.entriesOffset = flag(in) == SMALL ? in.position() : -1;
+        byte form = flag(in, PATCHED);
+        this.entriesOffset = form == SMALL ? in.position() : -1;
+        this.patch = form == PATCHED ? in.getLong() : 0;
     }
 
     /**
@@ -108,6 +113,11 @@ public final class Head {
     /** Returns the number that tells the rows of this collection from those of earlier ones under the same key. */
     public long generation() {
         return generation;
+    }
+
+    /** Returns the generation of the {@link Patch} that covers the rows, or 0 if there is none. */
+    public long patch() {
+        return patch;
     }
 
     /** Returns the number of rows. */
@@ -164,7 +174,7 @@ public final class Head {
         try {
             while (entries.size() < count) {
                 byte[] suffix = bytes(in);
-                byte[] value = flag(in) == INSIDE ? bytes(in) : null;
+                byte[] value = flag(in, OUTSIDE) == INSIDE ? bytes(in) : null;
                 entries.add(
                         new Entry(suffix, value == null ? VarInt.getInt(in, Integer.MAX_VALUE) : value.length, value));
             }
@@ -179,11 +189,20 @@ public final class Head {
         return FIXED_BYTES + bytesOf(count) + bytesOf(sizeBytes) + bytesOf(fields);
     }
 
-    /** @param entries null for the large form */
+    /**
+     * @param entries null for the large form
+     * @param patch 0 for none
+     */
     static byte[] encode(
-            KeyType type, long generation, long count, long sizeBytes, byte[] fields, @Nullable List<Entry> entries) {
+            KeyType type,
+            long generation,
+            long count,
+            long sizeBytes,
+            byte[] fields,
+            @Nullable List<Entry> entries,
+            long patch) {
         List<Entry> listed = entries == null ? List.of() : entries;
-        int length = length(count, sizeBytes, fields);
+        int length = length(count, sizeBytes, fields) + (patch == 0 ? 0 : Long.BYTES);
         for (Entry entry : listed) {
             length += entry.sizeBytes();
         }
@@ -192,7 +211,10 @@ public final class Head {
         out.put(VERSION).putLong(generation);
         VarInt.put(out, count);
         VarInt.put(out, sizeBytes);
-        put(out, fields).put(entries == null ? LARGE : SMALL);
+        put(out, fields).put(entries != null ? SMALL : patch == 0 ? LARGE : PATCHED);
+        if (patch != 0) {
+            out.putLong(patch);
+        }
         for (Entry entry : listed) {
             put(out, entry.suffix);
             if (entry.value == null) {
@@ -215,9 +237,9 @@ public final class Head {
         return bytes;
     }
 
-    private static byte flag(ByteBuffer in) {
+    private static byte flag(ByteBuffer in, byte highest) {
         byte flag = in.get();
-        if (flag != 0 && flag != 1) {
+        if (flag < 0 || flag > highest) {
             throw new IllegalArgumentException("a flag is " + flag);
         }
         return flag;

@@ -55,17 +55,11 @@ public final class KeyRows implements Rows {
     private final ReadCosts costs;
     private final Owner owner;
 
-    /** Whether this command has created the collection, so that no row is stored. */
-    private final boolean isNew;
-
-    /** The command's changes in keyspace 2. */
-    private final RowChanges changes = new RowChanges();
-
-    /** Keyspace 2 with these changes. */
-    private final RowSource source;
+    /** What earlier writes have left; null if this command has created the collection. */
+    private final @Nullable RowSource below;
 
     /** Created on demand, since most small collections have no row outside the head. */
-    private @Nullable Generation generation;
+    private @Nullable OuterRows outer;
 
     private long count;
     private long sizeBytes;
@@ -91,8 +85,7 @@ public final class KeyRows implements Rows {
         this.key = key;
         this.type = type;
         this.generationNumber = generationNumber;
-        this.isNew = below == null;
-        this.source = changes.over(below == null ? RowSource.EMPTY : below, costs);
+        this.below = below;
         this.thresholds = thresholds;
         this.costs = costs;
         this.owner = owner;
@@ -107,6 +100,9 @@ public final class KeyRows implements Rows {
         rows.fields = head.fields();
         rows.listed = head.entries();
         rows.listedBytes = head.length() - Head.length(rows.count, rows.sizeBytes, rows.fields);
+        if (head.patch() != 0) {
+            rows.outer = new OuterRows(new Generation(key, head.generation()), head.patch(), below, costs);
+        }
         costs.spend(1, head.length());
         return rows;
     }
@@ -170,7 +166,7 @@ public final class KeyRows implements Rows {
     public int length(byte[] suffix) {
         costs.spend(1, 0);
         if (listed == null) {
-            Stored row = source.row(generation().rowKey(suffix), false);
+            Stored row = outer().row(suffix, false);
             return row == null ? -1 : row.length();
         }
         int index = indexOf(listed, suffix);
@@ -187,7 +183,7 @@ public final class KeyRows implements Rows {
     }
 
     private byte @Nullable [] read(byte[] suffix) {
-        Stored row = source.row(generation().rowKey(suffix), true);
+        Stored row = outer().row(suffix, true);
         costs.spend(0, row == null ? 0 : row.length());
         return row == null ? null : row.value();
     }
@@ -238,7 +234,7 @@ public final class KeyRows implements Rows {
 
     private void visit(byte[] from, byte[] to, boolean descending, Visitor visitor) {
         if (count > 0) {
-            source.scan(from, to, descending, (rowKey, length, value) -> {
+            outer().scan(from, to, descending, (rowKey, length, value) -> {
                 costs.spend(1, 0);
                 return visitor.visit(new Visited(generation().suffix(rowKey), length, () -> {
                     costs.spend(0, length);
@@ -256,11 +252,15 @@ public final class KeyRows implements Rows {
         }
     }
 
-    private Generation generation() {
-        if (generation == null) {
-            generation = new Generation(key, generationNumber);
+    private OuterRows outer() {
+        if (outer == null) {
+            outer = new OuterRows(new Generation(key, generationNumber), 0, below, costs);
         }
-        return generation;
+        return outer;
+    }
+
+    private Generation generation() {
+        return outer().generation();
     }
 
     // ---- Changing ----
@@ -294,7 +294,7 @@ public final class KeyRows implements Rows {
         sizeBytes += value.length + (existed ? -formerLength : (long) suffix.length);
         hasGrown |= value.length > formerLength;
         if (listed == null) {
-            changes.put(generation().rowKey(suffix), value, existed);
+            outer().put(suffix, value, existed);
         } else {
             list(listed, existed ? indexOf(listed, suffix) : -1, suffix, value);
         }
@@ -313,9 +313,9 @@ public final class KeyRows implements Rows {
         listedBytes += entry.sizeBytes() - (former == null ? 0 : former.sizeBytes());
         boolean wasOutside = former != null && former.value() == null;
         if (entry.value() == null) {
-            changes.put(generation().rowKey(suffix), value, wasOutside);
+            outer().put(suffix, value, wasOutside);
         } else if (wasOutside) {
-            changes.delete(generation().rowKey(suffix));
+            outer().delete(suffix);
         }
     }
 
@@ -336,7 +336,7 @@ public final class KeyRows implements Rows {
         assert former == null || former.length() == length : "a row is removed with a wrong length";
         listedBytes -= former == null ? 0 : former.sizeBytes();
         if (former == null || former.value() == null) {
-            changes.delete(generation().rowKey(suffix));
+            outer().delete(suffix);
         }
         removed(1, (long) suffix.length + length);
     }
@@ -349,11 +349,7 @@ public final class KeyRows implements Rows {
             doomed.rows.forEach(row -> remove(row.suffix(), row.length()));
         } else {
             owner.beforeChange();
-            if (isNew) {
-                changes.discard(generation().rowKey(from), generation().rowKey(to));
-            } else {
-                changes.deleteRange(generation().rowKey(from), generation().rowKey(to));
-            }
+            outer().deleteRange(generation().rowKey(from), generation().rowKey(to));
             removed(doomed.count, doomed.sizeBytes);
         }
         return doomed.count;
@@ -382,21 +378,27 @@ public final class KeyRows implements Rows {
         count -= rows;
         sizeBytes -= bytes;
         hasShrunk = true;
+        if (count == 0 && outer != null && (outer.patchNumber() != 0 || outer.sizeBytes() > SINGLE_DELETES_BYTES_MAX)) {
+            outer.deleteRange(generation().start(), generation().end());
+        }
         afterChange();
     }
 
     private void afterChange() {
-        List<Entry> entries = listed;
-        if (entries != null && (count > thresholds.smallRowsMax() || headBytes() > thresholds.smallHeadBytesMax())) {
-            for (Entry entry : entries) {
-                if (entry.value() != null) {
-                    changes.put(generation().rowKey(entry.suffix()), entry.value(), false);
-                }
-            }
-            listed = null;
-            listedBytes = 0;
+        if (listed != null && (count > thresholds.smallRowsMax() || headBytes() > thresholds.smallHeadBytesMax())) {
+            becomeLarge(listed);
         }
         owner.afterChange();
+    }
+
+    private void becomeLarge(List<Entry> entries) {
+        for (Entry entry : entries) {
+            if (entry.value() != null) {
+                outer().put(entry.suffix(), entry.value(), false);
+            }
+        }
+        listed = null;
+        listedBytes = 0;
     }
 
     private int headBytes() {
@@ -422,21 +424,41 @@ public final class KeyRows implements Rows {
 
     /** Returns the bytes that the head and the changed rows take in the write. */
     public long writeBytes() {
-        return key.length + headBytes() + changes.sizeBytes();
+        return key.length + headBytes() + (outer == null ? 0 : outer.sizeBytes());
+    }
+
+    /** Returns how many of these bytes could leave the write as pieces. */
+    public long pendingBytes() {
+        return outer == null ? 0 : outer.pendingBytes();
+    }
+
+    /** Returns whether the command has written pieces of this collection. */
+    public boolean isInPieces() {
+        return outer != null && outer.isInPieces();
+    }
+
+    /** Writes the changed rows ahead of the command. */
+    public void writePieces(Pieces pieces) {
+        if (listed != null) {
+            becomeLarge(listed);
+        }
+        outer().writePieces(pieces);
     }
 
     /** Returns the stored value of the key. */
     public byte[] head() {
-        return Head.encode(type, generationNumber, count, sizeBytes, fields, listed);
+        return Head.encode(
+                type, generationNumber, count, sizeBytes, fields, listed, outer == null ? 0 : outer.patchNumber());
     }
 
-    RowChanges changes() {
-        return changes;
+    RowChanges finishChanges() {
+        return outer().finish();
     }
 
     /** Adds the changed rows to a write. Returns them, or null if there are none. */
     public @Nullable RowChanges addRowsTo(WriteBatch batch) {
-        if (changes.isEmpty()) {
+        RowChanges changes = outer == null ? null : outer.finish();
+        if (changes == null || changes.isEmpty()) {
             return null;
         }
         changes.addTo(CollectionChanges.of(batch));

@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -49,11 +51,11 @@ public final class RowChanges {
     private long sizeBytes;
 
     /** Returns the bytes that the changes of one command take in its write. */
-    long sizeBytes() {
+    public long sizeBytes() {
         return sizeBytes;
     }
 
-    boolean isEmpty() {
+    public boolean isEmpty() {
         return rows.isEmpty() && ranges.isEmpty();
     }
 
@@ -120,8 +122,50 @@ public final class RowChanges {
         other.rows.keySet().forEach(this::delete);
     }
 
+    /** Returns the deleted ranges as far as they lie between two keys. */
+    RowChanges ranges(byte[] from, byte[] to) {
+        RowChanges within = new RowChanges();
+        ranges.forEach((start, end) -> {
+            byte[] low = Arrays.compareUnsigned(start, from) < 0 ? from : start;
+            byte[] high = Arrays.compareUnsigned(end, to) > 0 ? to : end;
+            if (Arrays.compareUnsigned(low, high) < 0) {
+                within.deleteRange(low, high);
+            }
+        });
+        return within;
+    }
+
+    /** Passes on the changes of single rows between two keys. A deleted row has the value null. */
+    void forEachRow(byte[] from, byte[] to, BiConsumer<byte[], byte @Nullable []> action) {
+        rows.subMap(from, to).forEach((rowKey, change) -> action.accept(rowKey, change.value));
+    }
+
+    /** Passes on these changes in parts of a size. Written in that order, the parts have the same effect. */
+    void split(int partBytes, Consumer<RowChanges> action) {
+        RowChanges part = new RowChanges();
+        for (Map.Entry<byte[], byte[]> range : ranges.entrySet()) {
+            part = part.withRoom(frameBytes(range.getKey(), range.getValue()), partBytes, action);
+            part.deleteRange(range.getKey(), range.getValue());
+        }
+        for (Map.Entry<byte[], Change> row : rows.entrySet()) {
+            part = part.withRoom(bytes(row.getKey(), row.getValue()), partBytes, action);
+            part.set(row.getKey(), null, row.getValue());
+        }
+        if (!part.isEmpty()) {
+            action.accept(part);
+        }
+    }
+
+    private RowChanges withRoom(long bytes, int partBytes, Consumer<RowChanges> action) {
+        if (isEmpty() || sizeBytes + bytes <= partBytes) {
+            return this;
+        }
+        action.accept(this);
+        return new RowChanges();
+    }
+
     /** Adds the changes to a write. */
-    void addTo(CollectionChanges write) {
+    public void addTo(CollectionChanges write) {
         ranges.forEach(write::deleteRows);
         rows.forEach((rowKey, change) -> {
             if (change.value == null) {

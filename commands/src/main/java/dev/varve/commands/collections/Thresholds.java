@@ -7,8 +7,31 @@ package dev.varve.commands.collections;
  * @param smallHeadBytesMax the size of a head that lists its rows
  * @param listedValueBytesMax a longer value stays outside the head
  * @param singleDeletesMax more adjacent rows are deleted by a range tombstone
+ * @param wholeBytesMax a larger write sends its rows ahead in pieces, and so does one that exceeds the limit of a batch
+ * @param pieceBytes the size of these. Writes of other keys wait for at most one
  */
-public record Thresholds(int smallRowsMax, int smallHeadBytesMax, int listedValueBytesMax, int singleDeletesMax) {
+public record Thresholds(
+        int smallRowsMax,
+        int smallHeadBytesMax,
+        int listedValueBytesMax,
+        int singleDeletesMax,
+        int wholeBytesMax,
+        int pieceBytes) {
 
-    public static final Thresholds DEFAULTS = new Thresholds(64, 1 << 10, 128, 1000);
+    /** Lets the tests of whole servers send small writes in pieces. */
+    private static final String PIECE_BYTES = "varve.test.piece-bytes";
+
+    public static final Thresholds DEFAULTS = new Thresholds(
+            64,
+            1 << 10,
+            128,
+            1000,
+            Integer.getInteger(PIECE_BYTES, Integer.MAX_VALUE),
+            Integer.getInteger(PIECE_BYTES, 256 << 10));
+
+    /** Returns these thresholds with other sizes for pieces. */
+    public Thresholds withPieces(int wholeBytes, int bytes) {
+        return new Thresholds(
+                smallRowsMax, smallHeadBytesMax, listedValueBytesMax, singleDeletesMax, wholeBytes, bytes);
+    }
 }

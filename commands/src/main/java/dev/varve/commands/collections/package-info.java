@@ -5,7 +5,8 @@
  * {@link dev.varve.commands.collections.KeyRows} is the one implementation of
  * {@link dev.varve.commands.operations.Rows}, for writes and for reads. It reads through a
  * {@link dev.varve.commands.collections.RowSource}: the stored rows, covered by the
- * {@link dev.varve.commands.collections.RowChanges} of pending writes and of its own command.
+ * {@link dev.varve.commands.collections.RowChanges} of pending writes and of its own command, and by a
+ * {@link dev.varve.commands.collections.Patch} if the head names one.
  *
  * {@snippet class=dev.varve.commands.collections.ManualExamples region=read :
  * StoredKeys keys = StoredKeys.of(snapshot);

@@ -53,6 +53,11 @@ public interface EncodedOperation extends Operation {
         return this;
     }
 
+    /** Returns whether this is such a form. */
+    default boolean isInPipeline() {
+        return false;
+    }
+
     /**
      * Returns the form that is sent after {@link Result.Failure#SEND_AGAIN}, with everything that the leader may lack.
      *

@@ -206,6 +206,11 @@ final class ScriptCall implements EncodedOperation {
     }
 
     @Override
+    public boolean isInPipeline() {
+        return has(IN_PIPELINE);
+    }
+
+    @Override
     public EncodedOperation complete(Collection<String> carried) {
         int text = carried.contains(name) ? 0 : WITH_TEXT; // The leader keeps the text of the first call.
         carried.add(name);

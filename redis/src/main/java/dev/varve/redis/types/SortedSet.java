@@ -93,6 +93,7 @@ public final class SortedSet extends NamedCollection {
 
     private long remove(Span span, End from, long countMax) {
         long count = 0;
+
         while (count < countMax && size() > 0) {
             long wanted = Math.min(BATCH_ROWS, countMax - count);
             List<Removed> batch = new ArrayList<>();
@@ -100,9 +101,17 @@ public final class SortedSet extends NamedCollection {
                 byte[] name = name(row);
                 return batch.add(new Removed(Names.suffix(name), row.suffix(), Names.isLong(name) ? name.length : 0));
             }));
+            boolean byRange = batch.size() == BATCH_ROWS && span.filter() == null;
             for (Removed member : batch) {
                 rows.remove(member.suffix(), Double.BYTES);
-                rows.remove(member.key(), member.length());
+                if (!byRange) {
+                    rows.remove(member.key(), member.length());
+                }
+            }
+            if (byRange) { // The ranges of all batches touch, and so become one.
+                Span rest = span.behind(from, batch.getLast().key());
+                rows.deleteRange(
+                        from == End.FIRST ? span.from() : rest.to(), from == End.FIRST ? rest.from() : span.to());
             }
             count += batch.size();
             if (!batch.isEmpty()) {

@@ -256,6 +256,11 @@ public final class GroupRequests {
         sequencer.onRangeDelete(listener);
     }
 
+    /** See {@link WriteSequencer#raiseLevelBy}. */
+    public void raiseLevelBy(WriteSequencer.Raising way) {
+        sequencer.raiseLevelBy(way);
+    }
+
     /** Returns what hides overdue keys from readers. */
     public OverdueKeys overdue() {
         return overdue;

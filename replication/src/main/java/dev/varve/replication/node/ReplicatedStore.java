@@ -39,6 +39,7 @@ import dev.varve.storage.log.LogState;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -61,6 +62,9 @@ final class ReplicatedStore implements Replica {
 
     /** Entries that are not applied or not durable may take this part of a small memory budget. */
     private static final int LOG_MEMORY_DIVISOR = 8;
+
+    /** The time in which the other nodes must say that they can read the level of a large write. */
+    private static final long RAISE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final ClusterOptions options;
     private final Store store;
@@ -154,6 +158,8 @@ final class ReplicatedStore implements Replica {
                 options.profile().decoder(),
                 coldReads);
         requests.onRangeDelete(options.profile().observer()::deleted);
+        requests.raiseLevelBy(
+                (level, callback) -> requireLevel(level, environment.ticker().nanos() + RAISE_NANOS, callback));
         this.users = new ClusterUsers(
                 raft,
                 known,

@@ -58,6 +58,7 @@ public final class StandaloneStore implements ServedStore, Replica {
         this.node = node;
         this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
         sequencer.sequencer().onRangeDelete(profile.observer()::deleted);
+        sequencer.sequencer().raiseLevelBy((level, callback) -> requireLevel(level, 0, callback));
         this.commandLevel =
                 new CommandLevel(this::requireLevel, () -> store.state().clusterLevel());
         this.users = new LocalUsers(sequencer);

@@ -1,0 +1,102 @@
+package dev.varve.commands;
+
+import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.collections.Generation;
+import dev.varve.commands.collections.Patch;
+import dev.varve.commands.collections.Pieces;
+import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.collections.RowSource;
+import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Writes the pieces of one slow run, one at a time, so that the writes of other keys pass between them. The run owns
+ * the keys of the pieces, which keeps the {@link RowSweeper} away until it has ended. Not thread-safe.
+ */
+final class PieceWriter implements Pieces {
+
+    /** The pause before a piece is proposed again that the log had no room for. */
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    private final PendingCommand command;
+    private final PriorState prior;
+    private final PriorState.Host host;
+    private final StateReader state;
+    private final List<Generation> generations = new ArrayList<>();
+
+    PieceWriter(PendingCommand command, PriorState prior, PriorState.Host host, StateReader state) {
+        this.command = command;
+        this.prior = prior;
+        this.host = host;
+        this.state = state;
+    }
+
+    /** Returns the generations that may have pieces. */
+    List<Generation> generations() {
+        return generations;
+    }
+
+    @Override
+    public void begin(Generation generation) {
+        requireOwnThread();
+        generations.add(generation);
+    }
+
+    @Override
+    public Patch beginPatch(Generation base, boolean awaitsCommit) {
+        requireOwnThread();
+        if (awaitsCommit) {
+            prior.requireCommitted(prior.key(base.key(), Need.VERSION));
+        }
+        prior.requireLevel(ClusterLevel.LARGE_WRITES);
+        Patch patch = new Patch(base, state.random().nextLong() | 1);
+        generations.add(patch.generation());
+        return patch;
+    }
+
+    /** The other commands of a pipeline would keep their keys as long. Its sender submits them singly instead. */
+    private void requireOwnThread() {
+        if (command.command.has(EncodedOperation::isInPipeline)) {
+            throw prior.abort(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the pipeline would store more than " + state.batchBytesMax() + " bytes (--max-batch-bytes)"));
+        }
+        prior.needThread();
+    }
+
+    @Override
+    public void write(RowChanges piece) {
+        WriteBatch batch = new WriteBatch();
+        piece.addTo(CollectionChanges.of(batch));
+        while (true) {
+            prior.beforeDisk();
+            StoreException failure = host.writePiece(command, batch);
+            prior.afterDisk();
+            if (failure == null) {
+                prior.wrotePiece();
+                return;
+            } else if (failure.kind() != StoreException.Kind.OVERLOADED || command.ifLate(state) != null) {
+                throw prior.abort(failure);
+            }
+            LockSupport.parkNanos(RETRY_NANOS);
+        }
+    }
+
+    @Override
+    public RowSource committed() {
+        return new StoredRows(state.keys(), prior);
+    }
+
+    @Override
+    public int pieceBytes() {
+        return state.pieceBytes();
+    }
+}

@@ -1,0 +1,27 @@
+package dev.varve.commands.collections;
+
+/**
+ * Writes rows ahead of their command, under a generation that no head names yet. So nobody sees them before the write
+ * of the command sets the head. Any method may stop the operation by an {@link Error}.
+ */
+public interface Pieces {
+
+    /** Announces the rows of a collection that the command has created. */
+    void begin(Generation generation);
+
+    /**
+     * Announces the changes of a stored collection, and returns the patch that takes them.
+     *
+     * @param awaitsCommit whether no write of the key may be pending from now on
+     */
+    Patch beginPatch(Generation base, boolean awaitsCommit);
+
+    /** Returns when the piece is committed. */
+    void write(RowChanges piece);
+
+    /** Returns the committed rows, which include all pieces. */
+    RowSource committed();
+
+    /** Returns the size of a piece. Only a piece with one row is larger. */
+    int pieceBytes();
+}
