@@ -60,6 +60,7 @@ public final class Memtable {
     private final Nodes nodes;
     private final KeyDigests digests;
     private final SkipList list;
+    private final DeletedStretches deletedStretches;
 
     /** The filter is in the upper half of a bucket, and the node in the lower one. */
     private final long[] buckets;
@@ -108,6 +109,7 @@ public final class Memtable {
         this.nodes = new Nodes(memory);
         this.digests = digests;
         this.list = new SkipList(nodes, digests);
+        this.deletedStretches = new DeletedStretches(this, nodes);
         this.buckets = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / BUCKET_BYTES))];
     }
 
@@ -311,6 +313,11 @@ public final class Memtable {
 
     Nodes nodes() {
         return nodes;
+    }
+
+    /** The deleted keys that cursors have passed while this memtable was the active one. */
+    public DeletedStretches deletedStretches() {
+        return deletedStretches;
     }
 
     /** Notes that a cursor had to pass many deleted entries, which a flush could replace by a range tombstone. */

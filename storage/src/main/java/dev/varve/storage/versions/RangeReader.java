@@ -1,6 +1,7 @@
 package dev.varve.storage.versions;
 
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.DeletedStretches;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -75,6 +76,12 @@ public final class RangeReader implements Closeable {
 
     /** The number of deleted rows in the active memtable that this reader has passed. */
     private int deletedRows;
+
+    /** The number of deleted rows since the last row that exists, or since the last report of them. */
+    private int deletedInARow;
+
+    /** The key of that report; null if a row has existed since. */
+    private byte @Nullable [] reported;
 
     /** The number of keys that the current chunk has passed, deleted ones included. */
     private int passed;
@@ -267,7 +274,9 @@ public final class RangeReader implements Closeable {
                 version.active().keepOrdered();
             }
         }
-        exhausted = !(ascending ? fillAscending(cursor, found) : fillDescending(cursor, found));
+        deletedInARow = 0;
+        reported = null;
+        exhausted = !(ascending ? fillAscending(version, cursor, found) : fillDescending(version, cursor, found));
         versions.park(new RangeWalk(this, next, version, cursor, selective));
     }
 
@@ -315,11 +324,11 @@ public final class RangeReader implements Closeable {
     }
 
     /** Fills the chunk; false at the end of the range. */
-    private boolean fillAscending(VersionCursor all, boolean first) throws IOException {
+    private boolean fillAscending(Version version, VersionCursor all, boolean first) throws IOException {
         IndexCursor cursor = all.entries();
         int bytes = 0;
         lastLength = -1;
-        for (boolean found = first; found; found = cursor.next()) {
+        for (boolean found = first; found; found = advance(version, all)) {
             byte[] key = cursor.keyBytes();
             int length = cursor.keyLength();
             if (end != null && Arrays.compareUnsigned(key, 0, length, end, 0, end.length) >= 0) {
@@ -340,6 +349,24 @@ public final class RangeReader implements Closeable {
         return false;
     }
 
+    /** Moves to the next entry, or past deleted rows that earlier readers have passed. */
+    private boolean advance(Version version, VersionCursor all) throws IOException {
+        byte[] border =
+                deletedInARow < DeletedStretches.STEP_KEYS ? null : skip(version, Arrays.copyOf(last, lastLength));
+        if (border == null) {
+            return all.entries().next();
+        }
+        return (end == null || Arrays.compareUnsigned(border, end) < 0) && all.seek(border, end, true, revision);
+    }
+
+    /** Reports the deleted rows up to a key. Returns the border to which the cursor may skip, or null. */
+    private byte @Nullable [] skip(Version version, byte[] key) {
+        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision);
+        reported = key;
+        deletedInARow = 0;
+        return border;
+    }
+
     private void remember(byte[] key, int length) {
         if (length > last.length) {
             last = new byte[2 * length];
@@ -349,7 +376,7 @@ public final class RangeReader implements Closeable {
     }
 
     /** Fills the chunk backwards; false at the start of the range. */
-    private boolean fillDescending(VersionCursor all, boolean first) throws IOException {
+    private boolean fillDescending(Version version, VersionCursor all, boolean first) throws IOException {
         IndexCursor cursor = all.entries();
         int bytes = 0;
         boolean found = first;
@@ -379,6 +406,11 @@ public final class RangeReader implements Closeable {
                 }
                 bytes += take(key, key.length, newest, unflushed);
             }
+            byte[] border = deletedInARow < DeletedStretches.STEP_KEYS ? null : skip(version, key);
+            if (border != null) {
+                found = (start == null || Arrays.compareUnsigned(start, border) < 0)
+                        && all.seek(start, border, false, revision);
+            }
         }
         return false;
     }
@@ -404,11 +436,16 @@ public final class RangeReader implements Closeable {
     private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
         passed++;
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
-            if (unflushed != null && IndexKey.isRow(key, length) && ++deletedRows == DELETED_ROWS_MAX) {
-                unflushed.markSlow();
+            if (IndexKey.isRow(key, length)) {
+                deletedInARow++;
+                if (unflushed != null && ++deletedRows == DELETED_ROWS_MAX) {
+                    unflushed.markSlow();
+                }
             }
             return 0;
         }
+        deletedInARow = 0;
+        reported = null;
         if (hidesHeads && entry.attributes()) {
             return 0;
         }
