@@ -4,59 +4,102 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView.KeyVisitor;
+import dev.varve.commands.operations.ScanLimit;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
 import java.util.Arrays;
-import java.util.Map;
-import java.util.NavigableMap;
-import java.util.Optional;
-import java.util.function.Predicate;
+import java.util.Iterator;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
-/** Visits the committed keys of a range with the changes of one command. The command owns none of the keys. */
+/**
+ * Visits the committed keys of ranges with the changes of one command. The command owns none of the keys. A scan costs
+ * only what it passes, however many keys the command has changed. Not thread-safe.
+ */
 final class KeyScan {
 
-    private KeyScan() {}
+    /** The changes of the command. */
+    interface Changes {
 
-    /**
-     * Returns false if the visitor wants no more keys.
-     *
-     * @param own the keys of the range that the command has changed, with their types; empty if it has deleted them.
-     *     The scan consumes the map
-     * @param shows tells whether a committed key belongs to the scan, unless it has expired
-     */
-    static boolean visit(
-            KeyRange range,
-            StateReader state,
-            PriorState prior,
-            NavigableMap<byte[], Optional<KeyType>> own,
-            Predicate<byte[]> shows,
-            KeyVisitor visitor) {
+        /** Returns whether the command has changed or deleted a key, so that its committed state does not count. */
+        boolean hides(byte[] key);
+
+        /** Returns the type of a key that the command has changed, or null if it does not exist. */
+        @Nullable
+        KeyType type(byte[] key);
+    }
+
+    private final StateReader state;
+    private final PriorState prior;
+    private final Changes changes;
+    private final ScanLimit limit = new ScanLimit();
+
+    /** The changed keys that may exist. */
+    private final NavigableSet<byte[]> written = new TreeSet<>(Arrays::compareUnsigned);
+
+    KeyScan(StateReader state, PriorState prior, Changes changes) {
+        this.state = state;
+        this.prior = prior;
+        this.changes = changes;
+    }
+
+    /** Notes that the command has changed a key. */
+    void changed(byte[] key, boolean exists) {
+        if (exists) {
+            written.add(key);
+        } else {
+            written.remove(key);
+        }
+    }
+
+    /** Notes that the command has deleted a range that is not empty. */
+    void deleted(KeyRange range) {
+        writtenIn(range).clear();
+    }
+
+    private NavigableSet<byte[]> writtenIn(KeyRange range) {
+        NavigableSet<byte[]> from = range.start() == null ? written : written.tailSet(range.start(), true);
+        return range.end() == null ? from : from.headSet(range.end(), false);
+    }
+
+    /** Returns false if the visitor wants no more keys. */
+    boolean visit(KeyRange range, KeyVisitor visitor) {
+        if (range.isEmpty()) {
+            return true;
+        }
+        Iterator<byte[]> own = writtenIn(range).iterator();
+        byte[] next = own.hasNext() ? own.next() : null;
         try (StoredCursor cursor = state.keys().keys(range, Order.ASCENDING, false)) {
-            while (StoredRows.next(cursor, prior)) {
-                byte[] key = cursor.key();
-                boolean isChanged = own.containsKey(key);
-                while (!own.isEmpty() && Arrays.compareUnsigned(own.firstKey(), key) <= 0) {
-                    if (!visit(own.pollFirstEntry(), visitor)) {
+            while (true) {
+                byte[] key = StoredRows.next(cursor, prior) ? cursor.key() : null;
+                boolean isOwn = false;
+                while (next != null && (key == null || Arrays.compareUnsigned(next, key) <= 0)) {
+                    isOwn = Arrays.equals(next, key);
+                    count(next);
+                    KeyType type = changes.type(next);
+                    if (type != null && !visitor.visit(next, () -> type)) {
+                        return false;
+                    }
+                    next = own.hasNext() ? own.next() : null;
+                }
+                if (key == null) {
+                    return true;
+                } else if (!isOwn) {
+                    count(key);
+                    if (!changes.hides(key)
+                            && !prior.isGone(key, cursor.deadlineMicros())
+                            && !visitor.visit(key, () -> Head.typeAt(cursor))) {
                         return false;
                     }
                 }
-                if (!isChanged
-                        && shows.test(key)
-                        && !prior.isGone(key, cursor.deadlineMicros())
-                        && !visitor.visit(key, () -> Head.typeAt(cursor))) {
-                    return false;
-                }
             }
         }
-        boolean more = true;
-        while (more && !own.isEmpty()) {
-            more = visit(own.pollFirstEntry(), visitor);
-        }
-        return more;
     }
 
-    private static boolean visit(Map.Entry<byte[], Optional<KeyType>> change, KeyVisitor visitor) {
-        return change.getValue().isEmpty() || visitor.visit(change.getKey(), change.getValue()::orElseThrow);
+    private void count(byte[] key) {
+        prior.spend(1, 0);
+        limit.count(key);
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.SharedObjects;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.storage.StoreException;
 import java.util.Arrays;
@@ -8,15 +9,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The limits of a {@link WriteView}. It counts what the operations of one {@link Run} write, keep, copy and scan, and
+ * The limits of a {@link WriteView}. It counts what the operations of one {@link Run} write, keep and copy, and
  * refuses the command at a limit. It is a superclass so that a write allocates no object for it. Not thread-safe.
  */
 abstract class LimitedView implements KeyView {
 
-    /** The operations of one write may copy so many times the limit of its values, as repeated appends do. */
-    private static final int COPIES_MAX = 32;
-
-    /** The operations may keep so many times that limit in memory: the largest value, and a reply that has it. */
+    /** The operations may keep so many times the limit of values: the largest value, and a reply that has it. */
     private static final long HELD_WRITES_MAX = 2;
 
     final PriorState prior;
@@ -28,9 +26,7 @@ abstract class LimitedView implements KeyView {
     /** The memory that the operations {@linkplain #hold keep} themselves. */
     private long heldBytes;
 
-    private long copiedBytes;
-    private int scannedKeys;
-    private @Nullable Object shared;
+    private @Nullable SharedObjects shared;
 
     LimitedView(PriorState prior, StateReader state) {
         this.prior = prior;
@@ -62,10 +58,6 @@ abstract class LimitedView implements KeyView {
         prior.holdLess(prior.readBytes
                 + heldBytes
                 + (1 + PendingCommand.LOG_COPIES) * (writtenBytes() + 2L * state.pieceBytes()));
-    }
-
-    final void countScannedKey() {
-        ValueLimits.checkScanned(++scannedKeys);
     }
 
     // ---- For operations ----
@@ -103,20 +95,16 @@ abstract class LimitedView implements KeyView {
 
     @Override
     public final <T> T shared(Class<T> type, Supplier<T> initial) {
-        shared = shared == null ? initial.get() : shared;
-        return type.cast(shared);
+        T object = SharedObjects.find(shared, type);
+        if (object == null) {
+            object = initial.get();
+            shared = new SharedObjects(object, shared);
+        }
+        return object;
     }
 
     @Override
     public final byte[] copy(byte[] value, int length) {
-        copiedBytes += length;
-        if (copiedBytes > (long) COPIES_MAX * limits().writeBytesMax()) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write changes large values too often: it would copy more than " + COPIES_MAX
-                            + " times the limit of " + limits().writeBytesMax()
-                            + " bytes (--max-batch-bytes); send it in parts");
-        }
         prior.spend(0, length);
         prior.hold(prior.readBytes + changedBytes + length);
         return Arrays.copyOf(value, length);

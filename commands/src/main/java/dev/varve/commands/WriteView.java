@@ -20,17 +20,14 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 final class WriteView extends LimitedView {
+
+    private static final StoredValue EMPTY = new StoredValue(new byte[0], 0);
 
     private final Sender sender;
     private final Times times;
@@ -54,6 +53,9 @@ final class WriteView extends LimitedView {
 
     /** What the changed keys take in the write, besides their values. */
     private long keyBytes;
+
+    /** Null until the first scan. From then on it is told of each changed key. */
+    private @Nullable KeyScan scan;
 
     private @Nullable DeadRows deadRows;
     private @Nullable RowChanges fold;
@@ -74,7 +76,7 @@ final class WriteView extends LimitedView {
             boolean existed, long formerMicros, @Nullable StoredValue now) {
 
         long stringBytes() {
-            return now != null && now.isString() ? now.bytes().length : 0;
+            return now != null && now.isString() ? now.length() : 0;
         }
     }
 
@@ -118,6 +120,9 @@ final class WriteView extends LimitedView {
                 long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
                 changes.put(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
                 isChanged = true;
+                if (scan != null) {
+                    scan.changed(name.key, true);
+                }
             }
         }
 
@@ -152,6 +157,22 @@ final class WriteView extends LimitedView {
 
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
+        StoredValue value = lookUp(key, lengthMax);
+        if (value == null || !value.isDraft()) {
+            return value;
+        }
+        prior.spend(0, value.length());
+        StoredValue finished = value.finished(); // The caller may keep the array, so the next edit copies it.
+        replace(new HeldKey(key), finished);
+        return finished;
+    }
+
+    @Override
+    public @Nullable StoredValue borrow(byte[] key) {
+        return lookUp(key, Integer.MAX_VALUE);
+    }
+
+    private @Nullable StoredValue lookUp(byte[] key, int lengthMax) {
         require(Right.Kind.READ, key);
         HeldKey name = changes.isEmpty() ? null : new HeldKey(key);
         Change change = name == null ? null : changes.get(name);
@@ -208,6 +229,21 @@ final class WriteView extends LimitedView {
     }
 
     @Override
+    public void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
+        StoredValue present = Objects.requireNonNullElse(borrow(key), EMPTY);
+        int length = Math.max(present.length(), lengthMin);
+        byte[] bytes = present.bytes();
+        if (!present.isDraft() || length > bytes.length) {
+            prior.spend(0, length); // For the log.
+            // A string that grows again gets room, so that many appends take linear time.
+            int room = present.isDraft() ? Math.min(length + length / 2, limits().valueBytesMax()) : 0;
+            bytes = copy(bytes, Math.max(length, room));
+        }
+        replace(new HeldKey(key), StoredValue.draft(bytes, length, present.deadlineMicros()));
+        editor.accept(bytes);
+    }
+
+    @Override
     public void delete(byte[] key) {
         replace(new HeldKey(key), null);
     }
@@ -239,6 +275,9 @@ final class WriteView extends LimitedView {
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
         Change change = new Change(before.existed, before.formerMicros, now);
         keyBytes += changes.put(name, change) == null ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
+        if (scan != null) {
+            scan.changed(name.key, now != null);
+        }
         countWritten(change.stringBytes());
         makeRoom();
         limits().check("store", writtenBytes());
@@ -254,7 +293,9 @@ final class WriteView extends LimitedView {
         if (hasPassed(deadlineMicros, present.deadlineMicros())) {
             delete(key);
         } else if (present.isString()) {
-            put(key, Objects.requireNonNull(get(key)).bytes(), deadlineMicros);
+            StoredValue string = Objects.requireNonNull(borrow(key));
+            prior.spend(0, string.isDraft() ? 0 : string.length());
+            replace(new HeldKey(key), string.withDeadline(deadlineMicros));
         } else {
             Opened collection = open(key);
             collection.beforeChange();
@@ -300,6 +341,9 @@ final class WriteView extends LimitedView {
             countWritten(isDeleted ? -change.getValue().stringBytes() : 0);
             return isDeleted;
         });
+        if (scan != null) {
+            scan.deleted(range);
+        }
         if (opened != null) { // Their stored rows go with the range.
             List.copyOf(opened.values()).stream()
                     .filter(collection -> range.contains(collection.name.key))
@@ -313,32 +357,35 @@ final class WriteView extends LimitedView {
     @Override
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
         prior.needThread();
+        KeyScan keys = scan();
         for (KeyRange readable : state.readable(sender, range)) {
-            if (!scan(readable, visitor)) {
+            if (!keys.visit(readable, visitor)) {
                 return;
             }
         }
     }
 
-    /** Returns false if the visitor wants no more keys. */
-    private boolean scan(KeyRange range, KeyVisitor visitor) {
-        prior.spend(1 + changes.size(), 0);
-        NavigableMap<byte[], Optional<KeyType>> own = new TreeMap<>(Arrays::compareUnsigned);
-        changes.forEach((name, change) -> {
-            if (range.contains(name.key)) {
-                own.put(name.key, Optional.ofNullable(now(name, change)).map(StoredValue::type));
+    private KeyScan scan() {
+        if (scan != null) {
+            return scan;
+        }
+        KeyScan created = new KeyScan(state, prior, new KeyScan.Changes() {
+            @Override
+            public boolean hides(byte[] key) {
+                return changes.containsKey(new HeldKey(key)) || isInDeletedRange(key);
+            }
+
+            @Override
+            public @Nullable KeyType type(byte[] key) {
+                HeldKey name = new HeldKey(key);
+                StoredValue now = now(name, Objects.requireNonNull(changes.get(name)));
+                return now == null ? null : now.type();
             }
         });
-        return KeyScan.visit(
-                range,
-                state,
-                prior,
-                own,
-                key -> {
-                    countScannedKey();
-                    return !isInDeletedRange(key);
-                },
-                visitor);
+        prior.spend(changes.size(), 0);
+        changes.forEach((name, change) -> created.changed(name.key, change.now != null));
+        scan = created;
+        return created;
     }
 
     // ---- For operations: collections and messages ----
@@ -587,9 +634,9 @@ final class WriteView extends LimitedView {
                 changedRows.put(name, rows);
             }
         } else if (deadline == 0) {
-            batch.put(key, now.bytes());
+            batch.put(key, now.finished().bytes());
         } else {
-            batch.put(key, now.bytes(), deadline);
+            batch.put(key, now.finished().bytes(), deadline);
         }
         deadlines.move(key, change.formerMicros, deadline);
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.ValueLimits;
@@ -12,8 +13,10 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -155,9 +158,64 @@ class LargeValuesTest {
         assertThat(finish(onAllKeys(i -> new Operation.Get(key(0)))).failure).hasMessageContaining("would return");
         assertThat(finish(onAllKeys(i -> new Operation.WriteAt(key(KEYS + i), 4000, one))).failure)
                 .hasMessageContaining("would store");
-        assertThat(finish(Collections.nCopies(100, new Operation.Append(key(0), one))).failure)
-                .hasMessageContaining("too often");
         assertThat(log.revision()).isEqualTo(revision);
+    }
+
+    /** Notes the array in which the view holds a key. */
+    private static Operation noting(byte[] key, Set<byte[]> arrays) {
+        return new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of(key);
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                return Result.of(
+                        arrays.add(Objects.requireNonNull(view.borrow(key)).bytes()));
+            }
+        };
+    }
+
+    @Test
+    void aStringIsCopiedOnlyWhenItOutgrowsItsArray() {
+        sequencer = new WriteSequencer(log, log, coldReads, new SequencerLimits(1000, 10 << 20, 1000, 1 << 20));
+        Set<byte[]> arrays = Collections.newSetFromMap(new IdentityHashMap<>());
+        List<Operation> transaction = new ArrayList<>();
+        for (int i = 0; i < 200; i++) {
+            transaction.add(new Operation.WriteAt(key(0), i, new byte[] {1}));
+            transaction.add(new Operation.Append(key(0), new byte[] {2}));
+            transaction.add(new Operation.Expire(key(0), Expiry.in(1000), Operation.Expire.Deadlines.ALWAYS, null));
+            transaction.add(noting(key(0), arrays));
+        }
+        assertThat(finish(transaction).committed).isPositive();
+        assertThat(arrays.size()).isEqualTo(1);
+        assertThat(Objects.requireNonNull(log.applied(key(0))).value())
+                .hasSize(4200)
+                .startsWith(1)
+                .endsWith(2);
+    }
+
+    @Test
+    void aChangeInPlaceReachesNoArrayThatOthersHave() {
+        byte[] argument = {0, 0};
+        Answer pending = submit(Commands.transact(
+                List.of(),
+                List.of(
+                        new Operation.Set(key(0), argument),
+                        new Operation.WriteAt(key(0), 0, new byte[] {1}),
+                        new Operation.Get(key(0)),
+                        new Operation.WriteAt(key(0), 0, new byte[] {2}),
+                        new Operation.Copy(key(0), key(1), false, true),
+                        new Operation.WriteAt(key(0), 0, new byte[] {3}),
+                        new Operation.WriteAt(key(1), 1, new byte[] {4}))));
+        Answer refused = finish(onAllKeys(i -> new Operation.WriteAt(key(i), 0, new byte[] {5})));
+
+        assertThat(refused.failure).isNotNull();
+        assertThat(argument).containsExactly(0, 0);
+        assertThat(pending.results.get(2).value()).containsExactly(1, 0);
+        assertThat(Objects.requireNonNull(log.applied(key(0))).value()).containsExactly(3, 0);
+        assertThat(Objects.requireNonNull(log.applied(key(1))).value()).containsExactly(2, 4);
     }
 
     @ParameterizedTest

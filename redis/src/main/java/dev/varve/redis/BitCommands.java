@@ -89,19 +89,17 @@ final class BitCommands {
         if (bit == null || (bit != 0 && bit != 1)) {
             throw new CommandException("ERR bit is not an integer or out of range");
         }
-        StringValue value = StringValue.read(call, 1);
+        StringValue value = StringValue.borrow(call, 1);
         int before = bit(value.bytes(), offset);
-        if (before != bit || offset >> 3 >= value.bytes().length) {
-            byte[] changed = value.copy(call, (offset >> 3) + 1);
-            setBit(changed, offset, bit);
-            value.replace(call, changed);
+        if (before != bit || offset >> 3 >= value.length()) {
+            value.edit(call, (offset >> 3) + 1, bytes -> setBit(bytes, offset, bit));
         }
         out.integer(before);
     }
 
     private static void getbit(Call call, ReplyWriter out) {
         long offset = offset(call.bytes(2), 0);
-        out.integer(bit(StringValue.read(call, 1).bytes(), offset));
+        out.integer(bit(StringValue.borrow(call, 1).bytes(), offset));
     }
 
     private static boolean isInBits(Call call, int index) {
@@ -112,7 +110,7 @@ final class BitCommands {
     }
 
     private static void bitcount(Call call, ReplyWriter out) {
-        StringValue value = StringValue.read(call, 1);
+        StringValue value = StringValue.borrow(call, 1);
         if (!value.exists()) {
             out.integer(0);
             return;
@@ -125,7 +123,7 @@ final class BitCommands {
         long count = 0;
         if (start >= 0 || end >= start) {
             byte[] bytes = value.bytes();
-            Range range = Range.of(start, end, bytes.length, isInBits(call, 4));
+            Range range = Range.of(start, end, value.length(), isInBits(call, 4));
             if (!range.isEmpty()) {
                 call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
                 for (int i = range.firstByte(); i <= range.lastByte(); i++) {
@@ -141,7 +139,7 @@ final class BitCommands {
         if (bit != 0 && bit != 1) {
             throw new CommandException("ERR The bit argument must be 1 or 0.");
         }
-        StringValue value = StringValue.read(call, 1);
+        StringValue value = StringValue.borrow(call, 1);
         if (!value.exists()) {
             out.integer(bit == 1 ? -1 : 0);
             return;
@@ -153,7 +151,7 @@ final class BitCommands {
         boolean inBits = isInBits(call, 5);
         boolean hasEnd = call.size() > 4;
         byte[] bytes = value.bytes();
-        Range range = Range.of(start, hasEnd ? call.number(4) : -1, bytes.length, inBits);
+        Range range = Range.of(start, hasEnd ? call.number(4) : -1, value.length(), inBits);
         if (range.isEmpty()) {
             out.integer(-1);
             return;

@@ -54,6 +54,12 @@ final class BitFields {
 
     private record Step(Action action, Field field, long operand, Overflow overflow) {
 
+        boolean changes(byte[] bytes) {
+            long before = field.get(bytes);
+            Long after = action == Action.GET ? null : result(before);
+            return after != null && after != before;
+        }
+
         /** Returns the new number of the field, or null if it does not fit and must not change. */
         @Nullable
         Long result(long before) {
@@ -84,9 +90,15 @@ final class BitFields {
         if (readOnly && length > 0) {
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         }
-        StringValue value = StringValue.read(call, 1);
-        byte[] bytes = length > 0 ? value.copy(call, length) : value.bytes();
-        boolean changed = bytes.length > value.bytes().length;
+        StringValue value = StringValue.borrow(call, 1);
+        if (length > value.length() || steps.stream().anyMatch(step -> step.changes(value.bytes()))) {
+            value.edit(call, length, bytes -> apply(steps, bytes, out));
+        } else {
+            apply(steps, value.bytes(), out);
+        }
+    }
+
+    private static void apply(List<Step> steps, byte[] bytes, ReplyWriter out) {
         out.array(steps.size());
         for (Step step : steps) {
             long before = step.field().get(bytes);
@@ -97,12 +109,8 @@ final class BitFields {
             }
             if (after != before) {
                 step.field().set(bytes, after);
-                changed = true;
             }
             out.integer(step.action() == Action.INCRBY ? after : before);
-        }
-        if (changed) {
-            value.replace(call, bytes);
         }
     }
 

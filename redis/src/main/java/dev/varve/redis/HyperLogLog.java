@@ -118,6 +118,35 @@ final class HyperLogLog {
         return raise(index(hash), rank(hash));
     }
 
+    /** Returns whether the first bytes of an array are a HyperLogLog in the dense encoding. */
+    static boolean isDense(byte[] string, int length) {
+        return length == DENSE_BYTES
+                && Arrays.equals(string, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
+                && string[MAGIC.length] == DENSE;
+    }
+
+    /**
+     * Returns whether an element raises its register in a dense string.
+     *
+     * @param adds whether to change the string then, and to mark its count as stale
+     */
+    static boolean raisesDense(byte[] string, byte[] element, boolean adds) {
+        long hash = murmur64a(element);
+        int at = HEADER_BYTES + index(hash) / 4 * 3;
+        int shift = index(hash) % 4 * 6;
+        int four = (string[at] & 0xff) | (string[at + 1] & 0xff) << 8 | (string[at + 2] & 0xff) << 16;
+        boolean raises = rank(hash) > ((four >> shift) & 0x3f);
+        if (raises && adds) {
+            four = (four & ~(0x3f << shift)) | (rank(hash) << shift);
+            string[at] = (byte) four;
+            string[at + 1] = (byte) (four >> 8);
+            string[at + 2] = (byte) (four >> 16);
+            Arrays.fill(string, MAGIC.length + 1, HEADER_BYTES, (byte) 0);
+            string[HEADER_BYTES - 1] = (byte) 0x80;
+        }
+        return raises;
+    }
+
     /** Returns whether a string is sparse, and its runs do not add up to all registers. */
     static boolean isDamaged(byte[] string) {
         checkHeader(string);

@@ -42,7 +42,12 @@ final class HyperLogLogCommands {
     }
 
     private static void pfadd(Call call, ReplyWriter out) {
-        StringValue value = StringValue.read(call, 1);
+        StringValue borrowed = StringValue.borrow(call, 1);
+        if (HyperLogLog.isDense(borrowed.bytes(), borrowed.length())) {
+            out.integer(addToDense(call, borrowed) ? 1 : 0);
+            return;
+        }
+        StringValue value = borrowed.bytes().length == borrowed.length() ? borrowed : StringValue.read(call, 1);
         if (value.exists() && HyperLogLog.isDamaged(value.bytes())) {
             out.integer(addToDamaged(call, value) ? 1 : 0);
             return;
@@ -50,13 +55,35 @@ final class HyperLogLogCommands {
         HyperLogLog sketch = union(call, value, 2);
         boolean changed = !value.exists();
         for (int i = 2; i < call.size(); i++) {
-            call.view().spend(1 + call.bytes(i).length / StringValue.STEP_BYTES);
-            changed |= sketch.add(call.bytes(i));
+            changed |= sketch.add(element(call, i));
         }
         if (changed) {
             value.replace(call, sketch.encode());
         }
         out.integer(changed ? 1 : 0);
+    }
+
+    /** Changes the registers in place, from the first element on that raises one. */
+    private static boolean addToDense(Call call, StringValue value) {
+        int next = 2;
+        while (next < call.size() && !HyperLogLog.raisesDense(value.bytes(), element(call, next), false)) {
+            next++;
+        }
+        int first = next;
+        if (first < call.size()) {
+            value.edit(call, 0, string -> {
+                for (int i = first; i < call.size(); i++) {
+                    HyperLogLog.raisesDense(string, element(call, i), true);
+                }
+            });
+        }
+        return first < call.size();
+    }
+
+    /** Returns an argument, and counts the work of hashing it. */
+    private static byte[] element(Call call, int index) {
+        call.view().spend(1 + call.bytes(index).length / StringValue.STEP_BYTES);
+        return call.bytes(index);
     }
 
     /** As in Redis, the elements before the one that meets the damage stay added. */

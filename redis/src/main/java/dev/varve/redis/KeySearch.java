@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What {@code KEYS} or {@code SCAN} looks for. This class also has the commands that find keys, as transactions and
- * scripts run them. There they have no cursor, so {@code SCAN} returns all keys at once.
+ * scripts run them.
  *
  * @param pattern null for all keys
  * @param type the name of the type in small letters; null for all types
@@ -82,14 +82,35 @@ public record KeySearch(
     // ---- In transactions and scripts ----
 
     private static void keys(Call call, ReplyWriter out) {
-        write(new KeySearch(0, new Glob(call.bytes(1)), null, 0).find(call), out);
+        Page all = new Page(new KeySearch(0, new Glob(call.bytes(1)), null, Long.MAX_VALUE), call);
+        all.read(null);
+        write(all.names, out);
     }
 
     private static void scan(Call call, ReplyWriter out) {
-        List<byte[]> names = ofScan(call).find(call);
+        KeySearch search = ofScan(call);
+        Cursors cursors = call.node().cursors();
+        String user = call.view().tenant().user();
+        byte[] after = null;
+        boolean isOfSameRun = search.cursor != 0 && search.cursor == LastCursor.of(call).number;
+        if (isOfSameRun) {
+            after = LastCursor.of(call).key;
+        } else if (search.cursor != 0) {
+            call.view().spend(Integer.MAX_VALUE); // Another node may be asked, so this needs a thread and the clock.
+            after = cursors.find(user, search.cursor);
+            if (after == null) {
+                throw new CommandException("ERR invalid cursor");
+            }
+        }
+        Page page = new Page(search, call);
+        byte[] key = page.read(after);
+        long next = cursors.advance(user, search.cursor, isOfSameRun, key);
+        LastCursor last = LastCursor.of(call);
+        last.number = next;
+        last.key = key;
         out.array(2);
-        out.bulk("0");
-        write(names, out);
+        out.bulk(Long.toString(next));
+        write(page.names, out);
     }
 
     private static void write(List<byte[]> names, ReplyWriter out) {
@@ -100,7 +121,7 @@ public record KeySearch(
     private static void randomkey(Call call, ReplyWriter out) {
         byte[][] chosen = new byte[1][];
         int[] seen = {0};
-        ALL.visit(call, (key, type) -> {
+        ALL.visit(call, null, (key, type) -> {
             if (call.view().random().nextInt(++seen[0]) == 0) {
                 chosen[0] = key;
             }
@@ -115,27 +136,67 @@ public record KeySearch(
 
     private static void dbsize(Call call, ReplyWriter out) {
         long[] keys = {0};
-        ALL.visit(call, (key, type) -> ++keys[0] > 0);
+        ALL.visit(call, null, (key, type) -> ++keys[0] > 0);
         out.integer(keys[0]);
     }
 
-    private List<byte[]> find(Call call) {
-        List<byte[]> names = new ArrayList<>();
-        visit(call, (key, found) -> {
+    /** @param after only keys that follow this one; null for all */
+    private void visit(Call call, byte @Nullable [] after, KeyView.KeyVisitor visitor) {
+        boolean[] wantsMore = {true};
+        for (KeyRange range : call.database().ranges(prefix())) {
+            if (wantsMore[0]) {
+                call.view().scanKeys(after == null ? range : range.after(after), (key, found) -> {
+                    wantsMore[0] = visitor.visit(key, found);
+                    return wantsMore[0];
+                });
+            }
+        }
+    }
+
+    /** The cursor that the last {@code SCAN} on a view has returned, and its key. */
+    private static final class LastCursor {
+        long number;
+        byte @Nullable [] key;
+
+        static LastCursor of(Call call) {
+            return call.view().shared(LastCursor.class, LastCursor::new);
+        }
+    }
+
+    /** The matching names among as many keys as a search looks at. */
+    private static final class Page implements KeyView.KeyVisitor {
+        final List<byte[]> names = new ArrayList<>();
+        private final KeySearch search;
+        private final Call call;
+        private long seen;
+        private byte @Nullable [] last;
+        private boolean hasMore;
+
+        Page(KeySearch search, Call call) {
+            this.search = search;
+            this.call = call;
+        }
+
+        /** Returns the last key that it has looked at; null if no key follows. */
+        byte @Nullable [] read(byte @Nullable [] after) {
+            search.visit(call, after, this);
+            return hasMore ? last : null;
+        }
+
+        @Override
+        public boolean visit(byte[] key, Supplier<KeyType> type) {
+            hasMore = seen++ == search.count;
+            if (hasMore) {
+                return false;
+            }
+            last = key;
             byte[] name = call.database().name(key);
-            Costs.pass(call.view(), pattern == null ? 0 : pattern.work(name));
-            if (matches(name, found)) {
+            Costs.pass(call.view(), search.pattern == null ? 0 : search.pattern.work(name));
+            if (search.matches(name, type)) {
                 call.view().hold(KEY_BYTES + (long) name.length);
                 names.add(name);
             }
             return true;
-        });
-        return names;
-    }
-
-    private void visit(Call call, KeyView.KeyVisitor visitor) {
-        for (KeyRange range : call.database().ranges(prefix())) {
-            call.view().scanKeys(range, visitor);
         }
     }
 }

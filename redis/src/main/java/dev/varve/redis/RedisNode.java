@@ -17,6 +17,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
     static final byte PUT_ITEMS = 3;
 
     private volatile Audience audience = Audience.NOBODY;
+    private volatile Cursors cursors = Cursors.NONE;
 
     /** The subscribers of this node. */
     Audience audience() {
@@ -25,6 +26,14 @@ public final class RedisNode implements EncodedOperation.Decoder {
 
     public void setAudience(Audience subscribers) {
         audience = subscribers;
+    }
+
+    Cursors cursors() {
+        return cursors;
+    }
+
+    public void setCursors(Cursors ofNode) {
+        cursors = ofNode;
     }
 
     @Override

@@ -9,8 +9,8 @@ import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -29,12 +29,13 @@ public final class StringCommands {
     private StringCommands() {}
 
     static Family family() {
+        PlanFunction getrange = new PlanFunction(StringCommands::getrange, StringCommands::getrangeOfWhole);
         return new Family("string", ClusterLevel.TRANSACTIONS)
                 .read("get", 2, Keys.FIRST, PlanFunction.of(StringCommands::get), Flag.FAST)
                 .read("mget", -2, Keys.ALL, PlanFunction.of(StringCommands::mget), Flag.FAST)
                 .read("strlen", 2, Keys.FIRST, Inspect.function(StringCommands::strlen, Inspect.NO_BYTES), Flag.FAST)
-                .read("getrange", 4, Keys.FIRST, PlanFunction.of(StringCommands::getrange))
-                .read("substr", 4, Keys.FIRST, PlanFunction.of(StringCommands::getrange))
+                .read("getrange", 4, Keys.FIRST, getrange)
+                .read("substr", 4, Keys.FIRST, getrange)
                 .write("set", -3, Keys.FIRST, PlanFunction.of(StringCommands::set), Flag.DENY_OOM)
                 .write("setnx", 3, Keys.FIRST, PlanFunction.of(StringCommands::setnx), Flag.DENY_OOM, Flag.FAST)
                 .write("setex", 4, Keys.FIRST, PlanFunction.of(StringCommands::setex), Flag.DENY_OOM)
@@ -112,20 +113,20 @@ public final class StringCommands {
     private static Plan getrange(Arguments arguments) {
         long first = arguments.number(2);
         long last = arguments.number(3);
-        return Plan.of(new Operation.Get(arguments.key(1)), (result, out) -> {
-            byte[] value = result.value();
-            out.bulk(value == null ? new byte[0] : part(value, first, last));
-        });
+        return Slice.isShort(first, last)
+                ? Plan.of(
+                        new Slice(arguments.key(1), first, last),
+                        (result, out) -> out.bulk(Objects.requireNonNull(result.value())))
+                : getrangeOfWhole(arguments);
     }
 
-    /** Returns a part of a value. Negative offsets count from its end, and both are inclusive. */
-    private static byte[] part(byte[] value, long first, long last) {
-        if (first < 0 && last < 0 && first > last) {
-            return new byte[0];
-        }
-        long from = Math.max(0, first < 0 ? value.length + first : first);
-        long to = Math.min(value.length - 1L, Math.max(0, last < 0 ? value.length + last : last));
-        return from > to || value.length == 0 ? new byte[0] : Arrays.copyOfRange(value, (int) from, (int) to + 1);
+    private static Plan getrangeOfWhole(Arguments arguments) {
+        long first = arguments.number(2);
+        long last = arguments.number(3);
+        return Plan.of(new Operation.Get(arguments.key(1)), (result, out) -> {
+            byte[] value = result.value();
+            out.bulk(value == null ? new byte[0] : Slice.part(value, value.length, first, last));
+        });
     }
 
     // ---- Writes ----

@@ -18,6 +18,7 @@ import dev.varve.server.resp.ScriptKill;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
+import dev.varve.service.NodeCursors;
 import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
@@ -152,6 +153,7 @@ final class ClientPorts {
                 new WaitingMemory(loops.network().memory().large()),
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
+        scripts.node().setCursors(new NodeCursors(served));
         admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
         ScriptKill.answer(admin.questions(), scripts);
         Findings findings =

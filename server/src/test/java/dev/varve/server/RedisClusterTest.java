@@ -94,7 +94,11 @@ class RedisClusterTest {
             List<String> found = new ArrayList<>();
             String cursor = "0";
             for (int i = 0; i == 0 || !cursor.equals("0"); i++) {
-                String reply = clients.get(i % 3).call("SCAN", cursor);
+                RedisSocket client = clients.get(i % 3);
+                String reply = i % 2 == 0
+                        ? client.call("SCAN", cursor)
+                        : client.call(
+                                i % 4 == 1 ? "EVAL" : "EVAL_RO", "return redis.call('scan', ARGV[1])", "0", cursor);
                 cursor = cursor(reply);
                 Matcher key = Pattern.compile("key:\\d+").matcher(reply);
                 while (key.find()) {
@@ -102,6 +106,12 @@ class RedisClusterTest {
                 }
             }
             assertThat(found).containsExactlyElementsOf(keys);
+            assertThat(clients.getFirst().call("EXPIRE", keys.getFirst(), "1000"))
+                    .isEqualTo(":1");
+            for (RedisSocket client : clients) {
+                assertThat(client.call("DBSIZE")).isEqualTo(":" + KEYS);
+                assertThat(client.call("INFO", "keyspace")).contains("db0:keys=" + KEYS + ",expires=1,");
+            }
 
             String forgotten = cursor(clients.getFirst().call("SCAN", "0"));
             cluster.stop("a");

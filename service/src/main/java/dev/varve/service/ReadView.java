@@ -9,6 +9,8 @@ import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.ScanLimit;
+import dev.varve.commands.operations.SharedObjects;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
@@ -22,7 +24,9 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -85,11 +89,14 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private long valueBytes;
     private long heldBytes;
     private long stepsLeft = QUICK_STEPS;
-    private int scannedKeys;
+    private @Nullable ScanLimit scans;
     private long diskNanos;
     private long diskSinceNanos;
     private @Nullable RandomGenerator random;
-    private @Nullable Object shared;
+    private @Nullable SharedObjects shared;
+
+    /** The strings that operations have borrowed, so that each is read and counted once. Null if none. */
+    private @Nullable Map<byte[], StoredValue> borrowed;
 
     /** The key that was read last if it is a collection, since its type and its rows are asked for separately. */
     private byte @Nullable [] headKey;
@@ -149,6 +156,22 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         valueBytes += VALUE_BYTES + value.length;
         requireMemory();
         return new StoredValue(value, found.deadlineMicros());
+    }
+
+    @Override
+    public @Nullable StoredValue borrow(byte[] key) {
+        StoredValue value = borrowed == null ? null : borrowed.get(key);
+        if (value != null) {
+            spend(1);
+            count(key, true);
+            return value;
+        }
+        value = get(key);
+        if (value != null && value.length() > STEP_BYTES && isFixed) {
+            borrowed = borrowed == null ? new TreeMap<>(Arrays::compareUnsigned) : borrowed;
+            borrowed.put(key, value);
+        }
+        return value;
     }
 
     @Override
@@ -251,13 +274,16 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
         needThread();
         spend(caller.user().rights().size());
+        ScanLimit limit = scans == null ? new ScanLimit() : scans;
+        scans = limit;
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
             try (StoredCursor cursor = keys.keys(readable, Order.ASCENDING, false)) {
                 while (StoredRows.next(cursor, this)) {
                     spend(1);
-                    ValueLimits.checkScanned(++scannedKeys);
+                    byte[] key = cursor.key();
+                    limit.count(key);
                     requireTime(cursor.deadlineMicros());
-                    if (!visitor.visit(cursor.key(), () -> Head.typeAt(cursor))) {
+                    if (!visitor.visit(key, () -> Head.typeAt(cursor))) {
                         return;
                     }
                 }
@@ -340,8 +366,12 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public <T> T shared(Class<T> type, Supplier<T> initial) {
-        shared = shared == null ? initial.get() : shared;
-        return type.cast(shared);
+        T object = SharedObjects.find(shared, type);
+        if (object == null) {
+            object = initial.get();
+            shared = new SharedObjects(object, shared);
+        }
+        return object;
     }
 
     @Override

@@ -163,6 +163,17 @@ class OperationsReadTest {
     }
 
     @Test
+    void aStringThatIsBorrowedOftenNeedsItsMemoryOnce() {
+        write(new Operation.Set(row(0), new byte[100_000], Expiry.NEVER));
+        Reader reader = read(
+                150_000,
+                view -> IntStream.range(0, 200)
+                        .mapToLong(_ -> requireNonNull(view.borrow(row(0))).length())
+                        .sum());
+        assertThat(reader.answer.join()).isEqualTo("20000000");
+    }
+
+    @Test
     void aScriptThatReadsManyValuesIsRepeatedOnlyAFewTimes() {
         for (int i = 0; i < 200; i++) {
             write(new Operation.Set(row(i), new byte[1000], Expiry.NEVER));

@@ -2,6 +2,7 @@ package dev.varve.commands.operations;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,14 @@ public interface KeyView {
         return get(key, Integer.MAX_VALUE);
     }
 
+    /**
+     * Like {@link #get}, for an operation that only looks at the bytes, and not after its next call of the view for
+     * that key. The result may be a {@linkplain StoredValue#isDraft draft}. Borrowing a string again costs one step.
+     */
+    default @Nullable StoredValue borrow(byte[] key) {
+        return get(key);
+    }
+
     /** Returns a key without its value, or null if it does not exist. */
     default @Nullable StoredValue find(byte[] key) {
         return get(key, -1);
@@ -42,6 +51,21 @@ public interface KeyView {
      * @param deadlineMicros 0 for none
      */
     void put(byte[] key, byte[] value, long deadlineMicros);
+
+    /**
+     * Changes a string, and keeps its deadline. The key must not hold a collection. A write copies the string once, and
+     * again only after {@link #get} or {@link #copyKey} has shared its bytes.
+     *
+     * @param lengthMin zeros fill up a shorter or missing string. The caller has checked the limit for values
+     * @param editor changes the bytes of the string. It must neither keep the array, nor change what follows them
+     */
+    default void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
+        StoredValue present = get(key);
+        byte[] old = present == null ? new byte[0] : present.bytes();
+        byte[] changed = copy(old, Math.max(old.length, lengthMin));
+        editor.accept(changed);
+        put(key, changed, present == null ? 0 : present.deadlineMicros());
+    }
 
     /** Deletes a key, whether it exists or not. */
     void delete(byte[] key);
@@ -117,13 +141,13 @@ public interface KeyView {
     /** Returns whose share of memory and threads the operations use. */
     Tenant tenant();
 
-    /** Returns an object that all operations on this view share. The first call creates it. A view has only one. */
+    /** Returns the object of a type that all operations on this view share. The first call creates it. */
     <T> T shared(Class<T> type, Supplier<T> initial);
 
     /** Returns a source of random numbers. A repeated run gets other numbers. */
     RandomGenerator random();
 
-    /** Copies a value into an array of another length. This counts against the limits of the write. */
+    /** Copies a value into an array of another length. This counts as work and memory of the write. */
     byte[] copy(byte[] value, int length);
 
     /** Returns the time at which the leader received the command. */

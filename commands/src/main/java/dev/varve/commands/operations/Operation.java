@@ -268,12 +268,12 @@ public interface Operation {
     record Append(byte[] key, byte[] suffix) implements OnKey {
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = view.get(key);
+            StoredValue present = view.borrow(key);
             if (present != null && !present.isString()) {
                 return Result.wrongType(present.type());
             }
-            int length = present == null ? 0 : present.bytes().length;
-            return WriteAt.write(view, key, present, length, suffix);
+            int length = present == null ? 0 : present.length();
+            return WriteAt.write(view, key, length, length, suffix);
         }
 
         @Override
@@ -289,13 +289,12 @@ public interface Operation {
     record WriteAt(byte[] key, long offset, byte[] bytes) implements OnKey {
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = view.get(key);
+            StoredValue present = view.borrow(key);
             if (present != null && !present.isString()) {
                 return Result.wrongType(present.type());
             }
-            return bytes.length == 0
-                    ? Result.of(present == null ? 0 : present.bytes().length)
-                    : write(view, key, present, offset, bytes);
+            int length = present == null ? 0 : present.length();
+            return bytes.length == 0 ? Result.of(length) : write(view, key, length, offset, bytes);
         }
 
         @Override
@@ -303,16 +302,13 @@ public interface Operation {
             return bytes.length;
         }
 
-        private static Result write(
-                KeyView view, byte[] key, @Nullable StoredValue present, long offset, byte[] bytes) {
-            byte[] old = present == null ? new byte[0] : present.bytes();
+        private static Result write(KeyView view, byte[] key, int length, long offset, byte[] bytes) {
             if (offset > view.limits().valueBytesMax() - bytes.length) {
                 return Result.of(Failure.TOO_LARGE);
             }
-            byte[] changed = view.copy(old, Math.max(old.length, (int) offset + bytes.length));
-            System.arraycopy(bytes, 0, changed, (int) offset, bytes.length);
-            view.put(key, changed, present == null ? 0 : present.deadlineMicros());
-            return Result.of(changed.length);
+            int end = (int) offset + bytes.length;
+            view.edit(key, end, value -> System.arraycopy(bytes, 0, value, (int) offset, bytes.length));
+            return Result.of(Math.max(length, end));
         }
     }
 
@@ -460,7 +456,7 @@ public interface Operation {
 
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = needsValue() ? view.get(key) : view.find(key);
+            StoredValue present = expected != null ? view.get(key) : needsValue() ? view.borrow(key) : view.find(key);
             if (present != null && !present.isString() && expected != null) {
                 return Result.wrongType(present.type());
             }

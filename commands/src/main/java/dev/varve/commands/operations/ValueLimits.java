@@ -12,9 +12,6 @@ import dev.varve.storage.StoreOptions;
  */
 public record ValueLimits(int valueBytesMax, int writeBytesMax) {
 
-    /** One transaction can scan all keys thousands of times, so its scans have a limit together. */
-    private static final int SCANNED_KEYS_MAX = 1_000_000;
-
     /** Returns the limits of a store with these options. */
     public static ValueLimits of(StoreOptions options) {
         return new ValueLimits(options.maxValueBytes(), Math.max(options.maxValueBytes(), options.maxBatchBytes()));
@@ -31,16 +28,6 @@ public record ValueLimits(int valueBytesMax, int writeBytesMax) {
                     StoreException.Kind.TOO_LARGE,
                     "the write would " + verb + " at least " + bytes + " bytes of values, the limit is " + writeBytesMax
                             + " (--max-batch-bytes); send it in parts");
-        }
-    }
-
-    /** Refuses a transaction or script whose scans have passed too many keys. */
-    public static void checkScanned(int keys) {
-        if (keys > SCANNED_KEYS_MAX) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "a transaction or script may scan at most " + SCANNED_KEYS_MAX
-                            + " keys; send KEYS, SCAN, RANDOMKEY and DBSIZE outside it");
         }
     }
 }

@@ -8,6 +8,7 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -71,6 +72,13 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
+    public @Nullable StoredValue borrow(byte[] key) {
+        StoredValue value = view.borrow(key);
+        worked(1);
+        return value;
+    }
+
+    @Override
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
         view.scanKeys(range, (key, type) -> {
             worked(1);
@@ -94,6 +102,11 @@ final class ScriptView implements KeyView, AutoCloseable {
     @Override
     public void put(byte[] key, byte[] value, long deadlineMicros) {
         view.put(key, value, deadlineMicros);
+    }
+
+    @Override
+    public void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
+        view.edit(key, lengthMin, editor);
     }
 
     @Override

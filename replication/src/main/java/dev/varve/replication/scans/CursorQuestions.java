@@ -61,7 +61,7 @@ public final class CursorQuestions implements ScanCursors.Others {
     public void ask(int giver, String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
         RaftConfiguration now = members.get();
         String node = Stream.concat(now.voters().stream(), now.learners().stream())
-                .filter(member -> ScanCursors.hash(member) == giver)
+                .filter(member -> ScanCursors.isGiver(ScanCursors.hash(member), giver))
                 .map(MessageIds::node)
                 .findFirst()
                 .orElse(null);

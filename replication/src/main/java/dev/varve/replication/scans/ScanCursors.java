@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * needs one place. If there are none, the oldest cursor of the user with the most memory goes.
  *
  * <p>The upper half of a cursor is a hash of the member that gave it, the lower half a number that each new cursor
- * raises. The hash is short: some clients keep a cursor as a floating-point number of 53 bits.
+ * raises. The hash is short: some clients keep a cursor as a floating-point number of 53 bits. In a cursor for a script
+ * it is shorter still, since Lua prints only 14 digits of a number.
  */
 public final class ScanCursors {
 
@@ -37,6 +38,10 @@ public final class ScanCursors {
 
     private static final long MAX_AGE_NANOS = TimeUnit.MINUTES.toNanos(MINUTES);
     private static final int HASH_MASK = (1 << 21) - 1;
+    private static final int SHORT_HASH_MASK = (1 << 14) - 1;
+
+    /** So many of the {@link #looped} cursors stay as long as the {@link #passed} ones. */
+    private static final int LOOPED_KEPT = 1000;
 
     private record Position(String user, byte[] key, long givenNanos) {
         int bytes() {
@@ -57,7 +62,7 @@ public final class ScanCursors {
         /**
          * Asks the member that has given a cursor.
          *
-         * @param giver its {@link #hash}
+         * @param giver the upper half of the cursor; see {@link #isGiver}
          * @param callback receives the key, or null if that member does not know it or does not answer
          */
         void ask(int giver, String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback);
@@ -72,6 +77,12 @@ public final class ScanCursors {
 
     /** The cursors from which their scan has continued, oldest first. A client may use one again. */
     private final SequencedSet<Long> passed = new LinkedHashSet<>();
+
+    /**
+     * The passed cursors that one run of a script has both got and continued from. They go first: the run may be
+     * repeated, and then needs the cursor with which it began.
+     */
+    private final SequencedSet<Long> looped = new LinkedHashSet<>();
 
     /** By the name of the user. */
     private final Map<String, Open> open = new HashMap<>();
@@ -96,6 +107,11 @@ public final class ScanCursors {
         return (int) crc.getValue() & HASH_MASK;
     }
 
+    /** Returns whether the upper half of a cursor names the member with this {@link #hash}. */
+    static boolean isGiver(int hash, int upperHalf) {
+        return upperHalf == hash || upperHalf == (hash & SHORT_HASH_MASK);
+    }
+
     /**
      * Returns the next cursor of a scan.
      *
@@ -104,7 +120,21 @@ public final class ScanCursors {
      * @return 0 if and only if the scan is complete
      */
     public synchronized long advance(String user, long former, byte @Nullable [] key) {
-        pass(user, former);
+        pass(user, former, passed);
+        return give(user, giver, key);
+    }
+
+    /**
+     * Like {@link #advance}, for a transaction or script. The cursor has at most 14 digits.
+     *
+     * @param isOfSameRun whether the same run has got the former cursor
+     */
+    public synchronized long advanceInRun(String user, long former, boolean isOfSameRun, byte @Nullable [] key) {
+        pass(user, former, isOfSameRun ? looped : passed);
+        return give(user, giver & SHORT_HASH_MASK, key);
+    }
+
+    private long give(String user, int upperHalf, byte @Nullable [] key) {
         if (key == null) {
             return 0;
         }
@@ -113,7 +143,7 @@ public final class ScanCursors {
             forget(positions.firstEntry().getKey());
         }
         last = last == -1 ? 1 : last + 1;
-        long cursor = ((long) giver << Integer.SIZE) | Integer.toUnsignedLong(last);
+        long cursor = ((long) upperHalf << Integer.SIZE) | Integer.toUnsignedLong(last);
         Position position = new Position(user, key, now);
         positions.put(cursor, position);
         bytes += position.bytes();
@@ -121,8 +151,9 @@ public final class ScanCursors {
         own.cursors.add(cursor);
         own.bytes += position.bytes();
         while (bytes > BYTES_MAX) {
-            SequencedSet<Long> first = !passed.isEmpty()
-                    ? passed
+            SequencedSet<Long> used = looped.size() > LOOPED_KEPT || passed.isEmpty() ? looped : passed;
+            SequencedSet<Long> first = !used.isEmpty()
+                    ? used
                     : Collections.max(open.values(), Comparator.comparingLong(each -> each.bytes)).cursors;
             forget(first.getFirst());
         }
@@ -131,9 +162,13 @@ public final class ScanCursors {
 
     /** Records that a user's scan has continued from a cursor, perhaps on another node. */
     synchronized void pass(String user, long cursor) {
+        pass(user, cursor, passed);
+    }
+
+    private void pass(String user, long cursor, SequencedSet<Long> used) {
         Position left = positions.get(cursor);
         if (left != null && left.user.equals(user) && close(cursor, left)) {
-            passed.add(cursor);
+            used.add(cursor);
         }
     }
 
@@ -153,7 +188,7 @@ public final class ScanCursors {
     private void forget(long cursor) {
         Position position = Objects.requireNonNull(positions.remove(cursor));
         bytes -= position.bytes();
-        if (!close(cursor, position)) {
+        if (!close(cursor, position) && !looped.remove(cursor)) {
             passed.remove(cursor);
         }
     }
@@ -172,7 +207,7 @@ public final class ScanCursors {
     public void find(String user, long cursor, long deadlineNanos, Consumer<byte @Nullable []> callback) {
         byte[] own = given(cursor);
         int from = (int) (cursor >>> Integer.SIZE);
-        if (own != null || from == giver) {
+        if (own != null || isGiver(giver, from)) {
             callback.accept(own);
         } else {
             others.ask(from, user, cursor, deadlineNanos, callback);

@@ -66,6 +66,24 @@ class ScanCursorsTest {
     }
 
     @Test
+    void aLongLoopInAScriptKeepsTheCursorWithWhichItBegan() throws Exception {
+        ScanCursors cursors = new ScanCursors("a:1", simulated.environment(), NOBODY);
+        long first = cursors.advance("app", 0, KEY);
+        long previous = 0;
+        long last = cursors.advanceInRun("app", first, false, KEY);
+        for (int i = 0; i < 50_000; i++) {
+            previous = last;
+            last = cursors.advanceInRun("app", previous, true, KEY);
+        }
+        assertThat(last).as("Lua prints 14 digits").isBetween(1L, 99_999_999_999_999L);
+        assertThat(ScanCursors.isGiver(ScanCursors.hash("a:1"), (int) (last >>> Integer.SIZE)))
+                .isTrue();
+        for (long cursor : List.of(first, previous, last)) {
+            assertThat(find(cursors, cursor)).isEqualTo(KEY);
+        }
+    }
+
+    @Test
     void aUserWhoAbandonsManyScansLosesOnlyTheirOwn() throws Exception {
         ScanCursors cursors = new ScanCursors("a:1", simulated.environment(), NOBODY);
         long other = cursors.advance("app", 0, KEY);

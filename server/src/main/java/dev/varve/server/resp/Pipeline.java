@@ -13,6 +13,7 @@ import dev.varve.server.net.RequestMemory;
 import dev.varve.server.traffic.ClientWaits;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -111,10 +112,18 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final long memoryFor(int valueBytes) {
         RespServer server = connection.server();
-        if (valueBytes > server.shareBytes() || (isShared() && valueBytes > BYTES_MAX)) {
+        if (valueBytes > server.shareBytes() || (isShared() && valueBytes > BYTES_MAX && !readsOneBitmap())) {
             throw new ServiceException(ServiceException.Kind.TOO_LARGE, server.exceedsShare("the reply", valueBytes));
         }
         return valueBytes <= freeBytes() ? 0 : valueBytes;
+    }
+
+    /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */
+    private boolean readsOneBitmap() {
+        return commands.stream()
+                .map(PipedCommand::request)
+                .allMatch(each -> each.command().equals("getbit")
+                        && Arrays.equals(each.key(), request().key()));
     }
 
     @Override
