@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.RawClient.Answer;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
@@ -108,6 +109,39 @@ class WatchTest {
             assertThat(watch.write())
                     .isEqualTo("{\"revision\":\"" + token(store, all)
                             + "\",\"changes\":[{\"deleteRange\":{\"start\":\"app/\",\"end\":\"app0\"}}]}");
+        }
+    }
+
+    @Test
+    void aWriteOfSeveralRecordsIsOneLine() throws IOException {
+        VarveServer running =
+                start(StoreOptions.defaults().withMaxValueBytes(8 * KIB).withMaxBatchBytes(8 * KIB));
+        Store store = running.store();
+        long before = put(store, "other", "0");
+        WriteBatch batch = new WriteBatch();
+        List<String> changes = new ArrayList<>();
+        for (int i = 1000; i < 3000; i++) {
+            batch.delete(bytes("a/" + i)).delete(bytes("b/" + i)).delete(bytes("c/" + i));
+            changes.add("{\"delete\":{\"key\":\"b/" + i + "\"}}");
+        }
+        CollectionChanges.of(batch).writeInParts(0);
+        String line =
+                "{\"revision\":\"" + token(store, before + 1) + "\",\"changes\":[" + String.join(",", changes) + "]}";
+
+        try (WatchClient live = new WatchClient(running.httpAddress(), "?prefix=b/");
+                WatchClient other = new WatchClient(running.httpAddress(), "?prefix=d/")) {
+            assertThat(live.line()).isEqualTo(other.line());
+            store.write(batch, Durability.LEADER);
+            put(store, "b/next", "1");
+            put(store, "d/next", "1");
+
+            assertThat(live.write()).isEqualTo(line);
+            assertThat(live.write()).contains("b/next");
+            assertThat(other.write()).contains("d/next");
+        }
+        try (WatchClient late = new WatchClient(running.httpAddress(), "?prefix=b/&after=" + token(store, before))) {
+            assertThat(late.write()).isEqualTo(line);
+            assertThat(late.write()).contains("b/next");
         }
     }
 

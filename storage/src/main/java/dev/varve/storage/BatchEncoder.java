@@ -4,6 +4,7 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.WriteParts;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -40,9 +41,13 @@ final class BatchEncoder {
         long bytes = collections == null ? 0 : collections.sizeBytes();
         for (int i = 0; i < mutations.size(); i++) {
             Mutation mutation = mutations.get(i);
-            bytes += check(mutation, CollectionChanges.isHead(batch, mutation));
+            check(mutation, CollectionChanges.isHead(batch, mutation));
+            bytes += sizeBytes(mutation);
         }
-        if (mutations.size() > 1 || more > 0) {
+        boolean inParts = collections != null && collections.isInParts();
+        if (collections != null && inParts) {
+            bytes += collections.bytesBesideParts();
+        } else if (mutations.size() > 1 || more > 0) {
             limit(
                     "the batch of " + (mutations.size() + more) + " changes",
                     bytes,
@@ -71,7 +76,39 @@ final class BatchEncoder {
         if (collections != null) {
             collections.addTo(frames);
         }
+        if (inParts) {
+            frames.cutInto(Math.min(options.maxBatchBytes(), WriteParts.USUAL_BYTES));
+        }
         return frames;
+    }
+
+    /** See {@link CollectionChanges#limitedBytes}. */
+    static long limitedBytes(WriteBatch batch) {
+        CollectionChanges collections = batch.collections();
+        if (batch.size() <= 1 && (collections == null || collections.isEmpty())) {
+            return 0;
+        }
+        long bytes = collections == null ? 0 : collections.sizeBytes();
+        for (int i = 0; i < batch.size(); i++) {
+            bytes += sizeBytes(batch.mutations().get(i));
+        }
+        return bytes;
+    }
+
+    /** The bytes of a change's frame, without a deadline. */
+    private static long sizeBytes(Mutation mutation) {
+        return StoreOptions.CHANGE_BYTES
+                + switch (mutation) {
+                    case Mutation.OfValue put -> (long) put.key().length + put.value().length;
+                    case Mutation.Delete delete -> delete.key().length;
+                    case Mutation.DeleteRange delete ->
+                        (long) length(delete.range().start())
+                                + length(delete.range().end());
+                };
+    }
+
+    private static int length(byte @Nullable [] bound) {
+        return bound == null ? 0 : bound.length;
     }
 
     /** Writes an empty range as one whose end is its start: an end without bytes would mean no upper bound. */
@@ -87,35 +124,32 @@ final class BatchEncoder {
         }
     }
 
-    /** Checks one change and returns the bytes of its frame. */
-    private long check(Mutation mutation, boolean isHead) {
-        return StoreOptions.CHANGE_BYTES
-                + switch (mutation) {
-                    case Mutation.OfValue put -> {
-                        long keyBytes = checkKey(put.key());
-                        if (put.deadlineMicros() != 0) {
-                            checkExpiring(put.key());
-                        }
-                        if (isHead) { // A head is no value of a client, and may be larger than a small limit for these.
-                            limit("the head", put.value().length, options.maxBatchBytes(), "maxBatchBytes");
-                        } else {
-                            limit("the value", put.value().length, options.maxValueBytes(), "maxValueBytes");
-                        }
-                        yield keyBytes + put.value().length;
-                    }
-                    case Mutation.Delete delete -> checkKey(delete.key());
-                    case Mutation.DeleteRange delete ->
-                        (long) checkBound(delete.range().start())
-                                + checkBound(delete.range().end());
-                };
+    private void check(Mutation mutation, boolean isHead) {
+        switch (mutation) {
+            case Mutation.OfValue put -> {
+                checkKey(put.key());
+                if (put.deadlineMicros() != 0) {
+                    checkExpiring(put.key());
+                }
+                if (isHead) { // A head is no value of a client, and may be larger than a small limit for these.
+                    limit("the head", put.value().length, options.maxBatchBytes(), "maxBatchBytes");
+                } else {
+                    limit("the value", put.value().length, options.maxValueBytes(), "maxValueBytes");
+                }
+            }
+            case Mutation.Delete delete -> checkKey(delete.key());
+            case Mutation.DeleteRange delete -> {
+                checkBound(delete.range().start());
+                checkBound(delete.range().end());
+            }
+        }
     }
 
-    private int checkKey(byte[] key) {
+    private void checkKey(byte[] key) {
         if (key.length == 0) {
             throw new StoreException(Kind.INVALID_ARGUMENT, "the key is empty; a key has at least one byte");
         }
         limit("the key", key.length, options.maxKeyBytes(), "maxKeyBytes");
-        return key.length;
     }
 
     private static void checkExpiring(byte[] key) {
@@ -128,12 +162,8 @@ final class BatchEncoder {
     }
 
     /** A bound may be one byte longer than a key: the first key after the longest one is a bound. */
-    private int checkBound(byte @Nullable [] bound) {
-        if (bound == null) {
-            return 0;
-        }
-        limit("a bound of the range", bound.length, Math.min(options.maxKeyBytes() + 1, LONGEST_BOUND), "maxKeyBytes");
-        return bound.length;
+    private void checkBound(byte @Nullable [] bound) {
+        limit("a bound of the range", length(bound), Math.min(options.maxKeyBytes() + 1, LONGEST_BOUND), "maxKeyBytes");
     }
 
     private static void limit(String what, long actual, int limit, String option) {

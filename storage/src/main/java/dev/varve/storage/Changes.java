@@ -76,6 +76,40 @@ public final class Changes implements AutoCloseable {
     }
 
     /**
+     * Like {@link #next(int)}, but reports a large write record by record, so that it is never in memory as a whole.
+     * While {@link #isWithinWrite}, the next call continues the write. Its last report may have no events.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public boolean nextRecord(int writesMax) {
+        openCheck.run();
+        boolean continues = reader.isWithinWrite();
+        long end = reader.revision() + (continues ? 1 : writesMax);
+        Found found = new Found();
+        try {
+            boolean more = true;
+            while (more && found.list.isEmpty() && reader.revision() < end) {
+                more = reader.nextRecord(frame -> show(frame, found));
+            }
+        } catch (IOException e) {
+            throw failure.apply(e);
+        }
+        events = found.list;
+        return continues || !events.isEmpty();
+    }
+
+    /**
+     * Returns whether {@link #nextRecord} has reported only a part of the write that follows {@link #position}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public boolean isWithinWrite() {
+        return reader.isWithinWrite();
+    }
+
+    /**
      * Like {@link #next()}, but waits for the next write.
      *
      * @return false if there was none within this time

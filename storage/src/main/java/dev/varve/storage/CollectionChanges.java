@@ -38,6 +38,9 @@ public final class CollectionChanges {
     private long sizeBytes;
     private boolean shrinks;
 
+    /** The size of the frames that the server adds to a write in parts; negative if the write is one record. */
+    private long bytesBesideParts = -1;
+
     private record Frame(byte kind, int keyspace, byte[] key, byte[] value) {
 
         long sizeBytes() {
@@ -119,6 +122,22 @@ public final class CollectionChanges {
         shrinks = true;
     }
 
+    /**
+     * Lets the write exceed {@link StoreOptions#maxBatchBytes}, and reach the log in several records. The store must
+     * have the level for that. The write counts as data also if it only deletes, since the reserve for deletes is
+     * too small for it.
+     *
+     * @param furtherBytes the approximate size of the frames that are added to the encoded batch
+     */
+    public void writeInParts(long furtherBytes) {
+        bytesBesideParts = furtherBytes;
+    }
+
+    /** Returns how much a batch counts against {@link StoreOptions#maxBatchBytes}; 0 if it is a single change. */
+    public static long limitedBytes(WriteBatch batch) {
+        return BatchEncoder.limitedBytes(batch);
+    }
+
     /** Returns how much the rows and messages count against {@link StoreOptions#maxBatchBytes}. */
     public long sizeBytes() {
         return sizeBytes;
@@ -159,6 +178,14 @@ public final class CollectionChanges {
 
     boolean isEmpty() {
         return size() == 0;
+    }
+
+    boolean isInParts() {
+        return bytesBesideParts >= 0;
+    }
+
+    long bytesBesideParts() {
+        return bytesBesideParts;
     }
 
     boolean shrinks() {

@@ -110,6 +110,9 @@ public final class StoreWriter {
     /** How much of the reserve for deletes a batch may use. */
     public static SpaceClaim claim(WriteBatch batch) {
         CollectionChanges collections = batch.collections();
+        if (collections != null && collections.isInParts()) {
+            return SpaceClaim.DATA;
+        }
         boolean puts = batch.mutations().stream().anyMatch(Mutation.OfValue.class::isInstance);
         return collections == null
                 ? SpaceClaim.of(puts, false)

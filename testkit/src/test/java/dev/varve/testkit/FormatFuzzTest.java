@@ -89,7 +89,9 @@ class FormatFuzzTest {
         for (int i = 0; i < TRIES / 20; i++) {
             FrameEncoder encoder = new FrameEncoder(16);
             for (int j = random.nextInt(6); j >= 0; j--) {
-                byte[] kinds = {FrameKind.PUT, FrameKind.DELETE, FrameKind.RANGE_DELETE};
+                byte[] kinds = {
+                    FrameKind.PUT, FrameKind.DELETE, FrameKind.RANGE_DELETE, FrameKind.PART, FrameKind.COMMIT
+                };
                 byte kind = kinds[random.nextInt(kinds.length)];
                 encoder.add(kind, j % 2 == 0, random.nextInt(3), noise(40), noise(200));
             }

@@ -1,6 +1,7 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.EntryStream;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.catalog.PieceStream;
@@ -14,6 +15,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.time.Duration;
@@ -47,7 +49,7 @@ public final class ChangeSearch {
     public record Omitted(boolean any, long deletes) {}
 
     /** The entries of a piece after an index. Earlier ones repeat another piece, or precede the first backup. */
-    private record Slice(StoredPiece piece, long afterIndex) {}
+    private record Slice(Period period, StoredPiece piece, long afterIndex) {}
 
     private final Catalog catalog;
     private final List<Period> periods;
@@ -201,7 +203,7 @@ public final class ChangeSearch {
         PieceStream pieces = catalog.pieces(period, index);
         while (index < group.last().lastIndex()) {
             StoredPiece piece = Objects.requireNonNull(pieces.next());
-            slices.add(new Slice(piece, index));
+            slices.add(new Slice(period, piece, index));
             index = piece.name().lastIndex();
         }
         return within(slices, slice -> slice.piece().name().until(), from, to);
@@ -228,16 +230,42 @@ public final class ChangeSearch {
             Instant time = piece.time(entry);
             if (entry.index() > slice.afterIndex()
                     && entry.type() == RecordType.WRITES
+                    && WriteParts.numberOf(entry.payload()) == WriteParts.NONE
                     && !time.isBefore(from)
                     && !time.isAfter(to)) {
-                read(entry, time, piece.name().timeline().incarnation(), sink);
+                long incarnation = piece.name().timeline().incarnation();
+                readParts(slice.period(), entry, time, incarnation, sink);
+                read(entry, entry.firstRevision() - 1, time, incarnation, sink);
             }
         }
         progress.advance(slice.piece().sizeBytes());
     }
 
-    private void read(LogEntry entry, Instant time, long incarnation, Sink sink) throws IOException {
-        long revision = entry.firstRevision() - 1;
+    /** Reads the parts that an entry commits, if it does. They may lie in earlier pieces. */
+    private void readParts(Period period, LogEntry commit, Instant time, long incarnation, Sink sink)
+            throws IOException {
+        int parts = WriteParts.committedBy(commit.payload());
+        if (parts == WriteParts.NONE) {
+            return;
+        }
+        long index = commit.index() - parts;
+        EntryStream entries;
+        LogEntry entry;
+        do { // Configurations may stand between the parts.
+            entries = catalog.entries(period, --index, ProgressListener.NONE);
+            entry = Objects.requireNonNull(entries.next()).entry();
+        } while (WriteParts.numberOf(entry.payload()) != 0);
+        while (entry.index() < commit.index()) {
+            if (entry.type() == RecordType.WRITES) {
+                read(entry, commit.firstRevision(), time, incarnation, sink);
+            }
+            entry = Objects.requireNonNull(entries.next()).entry();
+        }
+    }
+
+    /** @param before the revision of the frames that precede the first one of a client write */
+    private void read(LogEntry entry, long before, Instant time, long incarnation, Sink sink) throws IOException {
+        long revision = before;
         FrameCursor frame = FrameCursor.plain(entry.payload());
         while (frame.next()) {
             revision += frame.first() ? 1 : 0;

@@ -15,6 +15,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.RangeTombstones;
@@ -228,12 +229,18 @@ public final class InspectCommand implements Callable<Integer> {
                 case FrameKind.RANGE_DELETE -> "delete range";
                 case FrameKind.REQUEST -> "request";
                 case FrameKind.MESSAGE -> "message";
+                case FrameKind.PART -> "part";
+                case FrameKind.COMMIT -> "commit";
                 default -> "kind " + Byte.toUnsignedInt(frame.kind());
             };
-            String what = frame.kind() == FrameKind.RANGE_DELETE
-                    ? range(IndexKey.of(frame.keyspace(), frame.key()), end(frame))
-                    : key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
+            String what = switch (frame.kind()) {
+                case FrameKind.RANGE_DELETE -> range(IndexKey.of(frame.keyspace(), frame.key()), end(frame));
+                case FrameKind.PART -> WriteParts.numberOf(frame.payload()) + " of a large write";
+                case FrameKind.COMMIT -> "of " + WriteParts.committedBy(frame.payload()) + " parts";
+                default ->
+                    key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
                             + marks(frame.hasAttributes(), frame.deadlineMicros());
+            };
             console.println(
                     String.format(Locale.ROOT, "            %s %-6s %s", frame.first() ? "+" : " ", kind, what));
         }

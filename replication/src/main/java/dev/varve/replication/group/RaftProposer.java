@@ -13,6 +13,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
@@ -32,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * writes gather. They are proposed as one entry when the previous one is committed, or earlier if there are enough of
  * them to be worth a further entry. At most {@value #ENTRIES_IN_FLIGHT} entries are in flight. So entries grow with the
  * load, without an additional thread or timer.
+ *
+ * <p>Each of the {@linkplain WriteParts parts} of a large write is an entry of its own. The commit is proposed when all
+ * of them are applied. So a write that fails before that has certainly no effect. Later writes gather behind it.
  *
  * <p>JRaft reports failures from several threads and in no order, but {@link Proposer} promises an order. So this class
  * keeps the entries in the order of the log and reports each only after all entries before it. After the first failure
@@ -140,17 +144,25 @@ public final class RaftProposer implements Proposer {
     }
 
     private static final class Write {
-
         private static final ByteBuffer PROPOSED = ByteBuffer.allocate(0);
 
         private final WriteCallback callback;
         private final int logBytes;
+
+        /** The frames of the write, or of its commit. */
         private ByteBuffer frames;
 
-        Write(ByteBuffer frames, WriteCallback callback) {
+        /** Null for a write of one record, and once the commit is proposed. */
+        private @Nullable WriteParts parts;
+
+        private int proposedParts;
+
+        Write(ByteBuffer frames, @Nullable WriteParts parts, WriteCallback callback) {
             this.frames = frames;
+            this.parts = parts;
             this.callback = callback;
-            this.logBytes = frames.hasRemaining() ? RecordHeader.BYTES + frames.limit() : 0;
+            this.logBytes = (frames.hasRemaining() ? RecordHeader.BYTES + frames.limit() : 0)
+                    + (parts == null ? 0 : parts.logBytes());
         }
 
         WriteCallback callback() {
@@ -170,6 +182,7 @@ public final class RaftProposer implements Proposer {
         ByteBuffer takeFrames() {
             ByteBuffer taken = frames;
             frames = PROPOSED;
+            parts = null;
             return taken;
         }
     }
@@ -196,7 +209,8 @@ public final class RaftProposer implements Proposer {
         if (rows != null) {
             rows.addTo(frames);
         }
-        Write write = new Write(frames.payload(), callback);
+        WriteParts parts = frames.parts();
+        Write write = new Write((parts == null ? frames : parts.commit()).payload(), parts, callback);
         return () -> {
             // Checked only now: a repetition that was answered before gets its answer even if there is no space.
             try {
@@ -236,28 +250,46 @@ public final class RaftProposer implements Proposer {
     private void propose() {
         while (isWorthAnEntry()) {
             Entry entry = new Entry();
-            long bytes = 0;
-            do {
-                Write next = gathered.remove();
-                bytes += next.frames().limit();
-                entry.writes.add(next);
-            } while (!gathered.isEmpty()
-                    && entry.writes.size() < ENTRY_WRITES_MAX
-                    && bytes + gathered.peek().frames().limit() <= ENTRY_BYTES_MAX);
-            gatheredBytes -= bytes;
+            Write first = gathered.getFirst();
+            WriteParts parts = first.parts;
+            List<ByteBuffer> frames = parts != null && first.proposedParts < parts.count()
+                    ? List.of(parts.part(first.proposedParts++))
+                    : takeWrites(entry);
             entries.add(entry);
             inFlight++;
             watch.proposed();
-            log.propose(entry.writes.stream().map(Write::takeFrames).toList(), entry);
+            log.propose(frames, entry);
         }
+    }
+
+    /** Moves the first gathered writes into an entry, and returns their frames. A commit stays alone. */
+    @GuardedBy("lock")
+    private List<ByteBuffer> takeWrites(Entry entry) {
+        long bytes = 0;
+        Write next;
+        do {
+            next = gathered.remove();
+            bytes += next.frames().limit();
+            entry.writes.add(next);
+        } while (!gathered.isEmpty()
+                && next.parts == null
+                && gathered.peek().parts == null
+                && entry.writes.size() < ENTRY_WRITES_MAX
+                && bytes + gathered.peek().frames().limit() <= ENTRY_BYTES_MAX);
+        gatheredBytes -= bytes;
+        return entry.writes.stream().map(Write::takeFrames).toList();
     }
 
     @GuardedBy("lock")
     private boolean isWorthAnEntry() {
-        return !gathered.isEmpty()
-                && inFlight < (hasRoom ? ENTRIES_IN_FLIGHT : 1)
-                && (gathered.size() >= inFlight * WRITES_BESIDE_OTHERS
-                        || gatheredBytes >= (long) inFlight * BYTES_BESIDE_OTHERS);
+        Write first = gathered.peek();
+        if (first == null || inFlight >= (hasRoom ? ENTRIES_IN_FLIGHT : 1)) {
+            return false;
+        } else if (first.parts != null) {
+            return first.proposedParts < first.parts.count() || inFlight == 0;
+        }
+        return gathered.size() >= inFlight * WRITES_BESIDE_OTHERS
+                || gatheredBytes >= (long) inFlight * BYTES_BESIDE_OTHERS;
     }
 
     /** Writes that share a log entry. The lock guards the outcome until it is reported. */
@@ -346,7 +378,7 @@ public final class RaftProposer implements Proposer {
                 closed = new StoreException(Kind.NO_LEADER, "this node is giving up leadership; nothing was written");
             }
             reopens = false;
-            gathered.add(new Write(ByteBuffer.allocate(0), (revision, failure) -> told.run()));
+            gathered.add(new Write(ByteBuffer.allocate(0), null, (revision, failure) -> told.run()));
             giveUpGathered(closed);
             if (reporting) {
                 return;
@@ -367,6 +399,7 @@ public final class RaftProposer implements Proposer {
             never.ended = true;
             never.failure = reason;
             gathered.clear();
+            gatheredBytes = 0;
             entries.add(never);
         }
     }

@@ -26,6 +26,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.VoteFile;
 import java.io.Closeable;
@@ -95,6 +96,12 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** Held while an entry gets its time and is proposed, so that times ascend in the log. */
     private final ReentrantLock stamping = new ReentrantLock();
+
+    /** The time of the last entry that was proposed, or that the log had when this node began to lead. */
+    private volatile long stampedMicros;
+
+    /** How many parts of a large write were proposed since the last other entry. Guarded by {@link #stamping}. */
+    private int proposedParts;
 
     private volatile @Nullable Throwable failure;
 
@@ -340,6 +347,7 @@ public final class ReplicaNode implements AutoCloseable {
                 }
                 state.log().clock().follow();
                 state.log().clock().lead();
+                stampedMicros = state.log().state().timeMicros();
             }
             haste.led();
             String name = options.identity().node();
@@ -385,7 +393,8 @@ public final class ReplicaNode implements AutoCloseable {
      * calls.
      *
      * @param term the term in which this node leads and the writes were decided; in any other term the entry is refused
-     * @param writes the frames of one client write each; must not be changed any more
+     * @param writes the frames of one client write each, or one record of {@link WriteParts}; must not be changed any
+     *     more. A commit must be proposed only when all its parts are applied
      */
     public void propose(long term, List<ByteBuffer> writes, EntryCallback callback) {
         ClientProposal proposal = new ClientProposal(callback, this::leader);
@@ -395,8 +404,18 @@ public final class ReplicaNode implements AutoCloseable {
         }
         stamping.lock();
         try {
+            int part = writes.isEmpty() ? WriteParts.NONE : WriteParts.numberOf(writes.getFirst());
+            int committed = writes.isEmpty() ? WriteParts.NONE : WriteParts.committedBy(writes.getFirst());
+            if (committed != WriteParts.NONE && committed != proposedParts) {
+                onPool(() -> proposal.refuse(
+                        ProposalException.Outcome.OVERLOADED, "another entry came between the parts of the write"));
+                return;
+            }
+            proposedParts = part == 0 || part == proposedParts ? part + 1 : 0;
             FrameEncoder jump = new FrameEncoder(0);
-            long time = state.log().clock().stamp(jump, writes.isEmpty());
+            // A part may become void. So it cannot log a jump of the clock, and keeps the time of the entry before it.
+            long time = part == WriteParts.NONE ? state.log().clock().stamp(jump, writes.isEmpty()) : stampedMicros;
+            stampedMicros = time;
             if (jump.frames() > 0) {
                 proposal.whenApplied(state.log().clock()::jumpLogged);
             }

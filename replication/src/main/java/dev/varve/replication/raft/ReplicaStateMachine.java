@@ -40,6 +40,9 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
     private final KnownLeader leader;
     private final Listener listener;
 
+    /** The size of the applied entries that the listener does not know yet. */
+    private long unreportedBytes;
+
     /** Receives changes of the node's role in the group. Called on the state machine's thread. */
     public interface Listener {
 
@@ -84,7 +87,6 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
 
     @Override
     public void onApply(Iterator committed) {
-        long bytes = 0;
         try {
             for (; committed.hasNext(); committed.next()) {
                 long index = committed.getIndex();
@@ -95,7 +97,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 state.apply(entry, storage.position(index));
                 state.publish();
                 count(entry.payload(), state.visibleRevision() + 1 - revision);
-                bytes += entry.payload().limit();
+                unreportedBytes += entry.payload().limit();
                 if (committed.done() instanceof Proposal proposal) {
                     proposal.applied(index, revision);
                 }
@@ -103,6 +105,9 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                     committed.done().run(Status.OK());
                 }
             }
+            // The bytes may cause a checkpoint, which is not possible within a large write.
+            long bytes = state.isWithinWrite() ? 0 : unreportedBytes;
+            unreportedBytes -= bytes;
             listener.applied(bytes);
         } catch (IOException e) {
             throw new ApplyException(e);
@@ -138,6 +143,10 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         try {
             storage.awaitDurable(index, writer.getCurrentMeta().getLastIncludedTerm());
             applyThrough(index);
+            if (state.isWithinWrite()) {
+                done.run(new Status(RaftError.EAGAIN, "a large write is being committed; try again"));
+                return;
+            }
             state.flush();
             if (state.lastCheckpoint().appliedIndex() < index) {
                 throw new IllegalStateException("the checkpoint at "

@@ -52,7 +52,16 @@ class RaftProposerTest {
         entries.add(callback);
     }
 
+    /** Gives each change of a batch with several ones a part. */
     private static FrameEncoder encode(WriteBatch batch) {
+        if (batch.size() > 1) {
+            FrameEncoder frames = new FrameEncoder(0);
+            batch.mutations()
+                    .forEach(_ ->
+                            frames.add(FrameKind.DELETE, frames.frames() == 0, Frames.USER, new byte[1], new byte[0]));
+            frames.cutInto(1);
+            return frames;
+        }
         return new FrameEncoder(64)
                 .add(
                         FrameKind.PUT,
@@ -63,8 +72,20 @@ class RaftProposerTest {
     }
 
     private void write(String name) {
+        write(name, new WriteBatch().put(name.getBytes(UTF_8), new byte[0]));
+    }
+
+    private void writeInParts(String name, int parts) {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < parts; i++) {
+            batch.delete(new byte[1]);
+        }
+        write(name, batch);
+    }
+
+    private void write(String name, WriteBatch batch) {
         proposer.prepare(
-                        new WriteBatch().put(name.getBytes(UTF_8), new byte[0]),
+                        batch,
                         null,
                         Durability.MAJORITY,
                         (revision, failure) -> told.add(name + " " + (failure == null ? revision : failure.kind())))
@@ -102,6 +123,40 @@ class RaftProposerTest {
         entries.getFirst().applied(7);
 
         assertThat(sizes).containsExactly(1, 10);
+    }
+
+    @Test
+    void aCommitLeavesWhenAllItsPartsAreAppliedAndNoWriteComesBetween() {
+        takeOne();
+        write("a");
+        write("b");
+        writeInParts("large", 5);
+        write("c");
+        write("d");
+
+        for (int applied = 0; applied < 7; applied++) {
+            assertThat(entries.size()).isLessThanOrEqualTo(Math.min(7, applied + RaftProposer.ENTRIES_IN_FLIGHT));
+            entries.get(applied).applied(Math.min(2 + applied, 4));
+        }
+        assertThat(told).containsExactly("a 2", "b 3");
+        entries.get(7).applied(4);
+        entries.get(8).applied(5);
+
+        assertThat(sizes).containsExactly(1, 1, 1, 1, 1, 1, 1, 1, 2);
+        assertThat(told).containsExactly("a 2", "b 3", "large 4", "c 5", "d 6");
+    }
+
+    @Test
+    void aWriteWhosePartHasAnUnknownOutcomeIsCertainlyNotWritten() {
+        takeOne();
+        writeInParts("large", 2);
+        write("later");
+
+        entries.get(0).applied(2);
+        entries.get(1).failed(unknown());
+
+        assertThat(entries).hasSize(2);
+        assertThat(told).containsExactly("large NO_LEADER", "later NO_LEADER");
     }
 
     @Test

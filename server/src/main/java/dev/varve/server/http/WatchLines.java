@@ -72,14 +72,16 @@ final class WatchLines {
         return write != null;
     }
 
-    /** Begins the line of a write. */
-    void begin(WatchedWrite next) {
+    /** Begins the line of a write, or continues it with the next changes of a large write. */
+    void add(WatchedWrite next) {
+        if (write == null) {
+            json.beginWrite(token(next.revision()));
+        }
         write = next;
         described = 0;
-        json.beginWrite(token(next.revision()));
     }
 
-    /** Encodes as much of the line as fits. Returns whether it is complete. */
+    /** Encodes as much of the line as fits. Returns whether it is complete, or needs the next changes. */
     boolean drain(ByteBuffer out) {
         WatchedWrite current = write;
         while (json.drain(out)) {
@@ -87,7 +89,9 @@ final class WatchLines {
                 write = null;
                 return true;
             }
-            if (described == current.size()) {
+            if (described == current.size() && current.continues()) {
+                return true;
+            } else if (described == current.size()) {
                 json.endWrite();
             } else {
                 current.describe(described, changes);
@@ -102,7 +106,7 @@ final class WatchLines {
         WatchLines lines = new WatchLines(incarnation, withTypes);
         long most = LINE_BYTES + ESCAPED_BYTES_MAX * write.bytes();
         ByteBuffer room = ByteBuffer.allocate((int) Math.min(bytesMax, most));
-        lines.begin(write);
+        lines.add(write);
         return lines.drain(room) ? Arrays.copyOf(room.array(), room.position()) : new byte[0];
     }
 }

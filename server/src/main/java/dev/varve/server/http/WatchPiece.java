@@ -7,6 +7,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +57,10 @@ record WatchPiece(
         int memory = granted;
         int needed = 0;
         while (!lines.isInLine() || lines.drain(room)) {
+            if (lines.isInLine()) { // The line keeps the memory of its first record.
+                lines.add(Objects.requireNonNull(watch.next()));
+                continue;
+            }
             needed = watch.bytesAhead();
             if (needed > BYTES_MAX && needed > memory) {
                 break;
@@ -66,7 +71,7 @@ record WatchPiece(
             if (next == null) {
                 break;
             }
-            lines.begin(next);
+            lines.add(next);
         }
         watch.pause();
         return needed;

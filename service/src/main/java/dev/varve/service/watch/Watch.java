@@ -99,7 +99,8 @@ public final class Watch {
 
     /**
      * The next write; null if there is none yet, or if many others were passed over. Everything before it, or up to
-     * now, then counts as reported.
+     * now, then counts as reported. After a write that {@linkplain WatchedWrite#continues continues}, this returns its
+     * next changes, which may be none.
      *
      * @throws ServiceException of kind {@code COMPACTED} if the log no longer has it, or as {@link #checkRights} does
      */
@@ -107,8 +108,10 @@ public final class Watch {
         try {
             Changes reader = reader();
             WatchedWrite found = null;
-            while (found == null && reader.next(WRITES_MAX)) {
-                found = WatchedWrite.of(reader.position(), reader.events(), keys);
+            boolean begun = reader.isWithinWrite();
+            while (found == null && reader.nextRecord(WRITES_MAX)) {
+                WatchedWrite read = WatchedWrite.ofRecord(reader, keys);
+                found = begun || read.size() > 0 ? read : null;
             }
             checkRights();
             position = reader.position();

@@ -158,7 +158,7 @@ final class WatchFeeder implements AutoCloseable {
                 round = target;
             }
             while (changes.position() < target) {
-                if (changes.next((int) Math.min(WRITES_MAX, target - changes.position()))) {
+                if (changes.nextRecord((int) Math.min(WRITES_MAX, target - changes.position()))) {
                     add(changes);
                 }
                 if (gatheredBytes > TASK_BYTES_MAX) {
@@ -177,7 +177,8 @@ final class WatchFeeder implements AutoCloseable {
         groups.forEach(changes.changes(), group -> {
             WatchedWrite write = null;
             for (Watch watch : group.watches()) {
-                if (!mayWork(watch.tenant(), 1 + events.size() / DELIVERY_CHANGES)) {
+                // A watch reads a write of several records by itself, at the pace of its client.
+                if (changes.isWithinWrite() || !mayWork(watch.tenant(), 1 + events.size() / DELIVERY_CHANGES)) {
                     leave(watch);
                     gather(watch, null);
                     continue;

@@ -2,6 +2,7 @@ package dev.varve.service.watch;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.storage.Change;
+import dev.varve.storage.Changes;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
@@ -10,7 +11,10 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A client write with its changes to the keys of one prefix. All watches of the prefix share it. Thread-safe. */
+/**
+ * A client write with its changes to the keys of one prefix, or the next of these changes if the write is large. All
+ * watches of the prefix share it. Thread-safe.
+ */
 public final class WatchedWrite {
 
     /** The most bytes of keys and values that are handed out or kept. A watch reads a larger write by itself. */
@@ -20,19 +24,32 @@ public final class WatchedWrite {
 
     private final long revision;
     private final List<Event> events;
+    private final boolean continues;
 
     /** The encoded forms without and with types, which the first watch creates for all. */
     private volatile byte @Nullable [] encoded;
 
     private volatile byte @Nullable [] encodedWithTypes;
 
-    private WatchedWrite(long revision, List<Event> events) {
+    private WatchedWrite(long revision, List<Event> events, boolean continues) {
+        this.continues = continues;
         this.revision = revision;
         this.events = events;
     }
 
     /** The part of a write that concerns a prefix; null if there is none. */
     static @Nullable WatchedWrite of(long revision, List<Event> events, KeyRange keys) {
+        List<Event> found = within(events, keys);
+        return found.isEmpty() ? null : new WatchedWrite(revision, found, false);
+    }
+
+    /** What the current record of a reader has for a prefix, which may be nothing. */
+    static WatchedWrite ofRecord(Changes reader, KeyRange keys) {
+        boolean continues = reader.isWithinWrite();
+        return new WatchedWrite(reader.position() + (continues ? 1 : 0), within(reader.events(), keys), continues);
+    }
+
+    private static List<Event> within(List<Event> events, KeyRange keys) {
         List<Event> found = new ArrayList<>(events.size());
         for (Event event : events) {
             Change part = event instanceof Event.Plain plain ? within(plain.change(), keys) : null;
@@ -42,7 +59,7 @@ public final class WatchedWrite {
                 found.add(head);
             }
         }
-        return found.isEmpty() ? null : new WatchedWrite(revision, found);
+        return found;
     }
 
     /** The part of a change that concerns a range of keys; null if there is none. */
@@ -93,6 +110,11 @@ public final class WatchedWrite {
     /** The revision of the write. */
     public long revision() {
         return revision;
+    }
+
+    /** Returns whether {@link Watch#next} has more of this write. */
+    public boolean continues() {
+        return continues;
     }
 
     /** The number of changes. */

@@ -1,8 +1,10 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.EntryScanner;
 import dev.varve.storage.log.Log;
@@ -108,6 +110,12 @@ public final class AppliedWrites {
         /** The frames of that entry, at the first one of the next write; null if they must be found. */
         private @Nullable FrameCursor frames;
 
+        /** The commit of the large write whose parts are being read; 0 if there is none. */
+        private long commitIndex;
+
+        /** The first part that the search for the next write has passed, and may return to; or the largest number. */
+        private volatile long passedIndex = Long.MAX_VALUE;
+
         private Reader(long after) {
             revision = after;
             Applied now = applier.applied();
@@ -116,8 +124,9 @@ public final class AppliedWrites {
         }
 
         private long nextIndex() {
+            long passed = passedIndex; // Read before and after, since the search sets one and then the other.
             long known = index;
-            return known == 0 ? Long.MAX_VALUE : known;
+            return known == 0 ? Long.MAX_VALUE : Math.min(known, Math.min(passed, passedIndex));
         }
 
         /** Returns the revision up to which everything was read. */
@@ -143,6 +152,20 @@ public final class AppliedWrites {
          * @throws LogCompactedException if the log no longer has it
          */
         public boolean next(Sink sink) throws IOException {
+            boolean found = nextRecord(sink);
+            while (found && isWithinWrite()) {
+                found = nextRecord(sink);
+            }
+            return found;
+        }
+
+        /** Returns whether only some records of a large write were read. */
+        public boolean isWithinWrite() {
+            return commitIndex != 0;
+        }
+
+        /** Like {@link #next}, but reads only the next record of a large write. */
+        public boolean nextRecord(Sink sink) throws IOException {
             if (revision >= visible.revision()) {
                 return false;
             }
@@ -151,12 +174,20 @@ public final class AppliedWrites {
             users.awaitReported();
             FrameCursor found = frames == null ? reading(this::find) : frames;
             frames = null; // If a frame is damaged, the next call finds it again.
+            if (index < commitIndex) {
+                while (found.next()) {
+                    sink.change(found);
+                }
+                moveOn();
+                return true;
+            }
             boolean more;
             do {
                 sink.change(found);
                 more = found.next();
             } while (more && !found.first());
             revision++;
+            commitIndex = 0;
             if (more) {
                 frames = found;
             } else {
@@ -165,21 +196,61 @@ public final class AppliedWrites {
             return true;
         }
 
-        /** Returns the frames of the next write. */
+        /** Returns the frames of the next write, or of its next part. */
         private FrameCursor find() throws IOException {
             while (true) {
                 RecordHeader header = seek();
-                if (header.type() == RecordType.WRITES) {
-                    FrameCursor found = entries.frames();
-                    long at = header.firstRevision() - 1;
-                    while (found.next()) {
-                        at += found.first() ? 1 : 0;
-                        if (at > revision) {
-                            return found;
-                        }
+                FrameCursor found = header.type() == RecordType.WRITES ? findIn(header) : null;
+                if (found == null) {
+                    moveOn();
+                } else if (found.kind() == FrameKind.COMMIT && commitIndex == 0) {
+                    rewind(WriteParts.committedBy(found.payload()));
+                } else {
+                    if (passedIndex != Long.MAX_VALUE) {
+                        passedIndex = Long.MAX_VALUE;
                     }
+                    return found;
                 }
-                moveOn();
+            }
+        }
+
+        private @Nullable FrameCursor findIn(RecordHeader header) throws IOException {
+            FrameCursor found = entries.frames();
+            long at = header.firstRevision() - 1;
+            while (found.next()) {
+                if (found.kind() == FrameKind.PART) {
+                    passedIndex = Math.min(passedIndex, index);
+                    return index < commitIndex ? found : null; // Only its commit proves that a part is not void.
+                }
+                at += found.first() ? 1 : 0;
+                if (at > revision) {
+                    return found;
+                }
+            }
+            return null;
+        }
+
+        /** Moves from a commit to its first part. Configurations may stand between the parts. */
+        private void rewind(int parts) throws IOException {
+            long first = index - parts;
+            while (!isFirstPart(first)) {
+                first--;
+            }
+            commitIndex = index;
+            index = first;
+        }
+
+        private boolean isFirstPart(long candidate) throws IOException {
+            requireKept(candidate);
+            entries.move(candidate, applier.applied().index());
+            FrameCursor first = entries.frames();
+            return first.next() && WriteParts.numberOf(first.payload()) == 0;
+        }
+
+        /** The log may begin within a large write, which {@link #oldest} does not notice. */
+        private void requireKept(long part) throws IOException {
+            if (part < log.firstIndex()) {
+                throw new LogCompactedException(revision, Math.max(revision + 1, oldest()));
             }
         }
 
@@ -196,6 +267,9 @@ public final class AppliedWrites {
                     throw new IllegalArgumentException("the log begins behind revision " + revision);
                 }
                 index = log.entryOfRevision(revision + 1, applied);
+            }
+            if (isWithinWrite()) {
+                requireKept(index);
             }
             if (index < log.firstIndex()) {
                 throw new IllegalArgumentException("the log no longer has entry " + index);

@@ -10,7 +10,9 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.KeyCache;
@@ -105,7 +107,13 @@ public final class StateMachine implements Closeable {
         ValueReader values = new ValueReader(segments);
         this.visible = new VisibleState(versions, snapshots, values, keys);
         this.applier = new Applier(
-                options, versions, keys, StateOpening.start(found.replayStart()), upkeep::frozen, this::applying);
+                options,
+                versions,
+                segments,
+                keys,
+                StateOpening.start(found.replayStart()),
+                upkeep::frozen,
+                this::applying);
         this.pacer = new WritePacer(
                 environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
         MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
@@ -124,6 +132,9 @@ public final class StateMachine implements Closeable {
         this.holds = new Holds(log, environment.ticker());
         this.quiet = new Quiet(environment.ticker(), () -> listener.load() + visible.readLoad(), holds::keepFiles);
         try {
+            if (owner == LogOwner.STORE) {
+                applier.abandonOpenWrite();
+            }
             if (owner == LogOwner.STORE && log.lastIndex() == 0) {
                 LogEntry first = StateOpening.firstEntry(
                         found.identity().nodeId(), log.clock().micros());
@@ -201,13 +212,36 @@ public final class StateMachine implements Closeable {
 
     /** Applies the committed writes of a single node, like {@link #apply(LogEntry, long)} for each. */
     public void apply(List<GroupCommit.Write> writes) throws IOException {
+        int from = 0;
+        for (int i = 0; i < writes.size(); i++) {
+            WriteParts parts = writes.get(i).parts();
+            if (parts != null) {
+                applyLastRecords(writes.subList(from, i));
+                applyParts(writes.get(i), parts);
+                from = i;
+            }
+        }
+        applyLastRecords(from == 0 ? writes : writes.subList(from, writes.size()));
+    }
+
+    private void applyParts(GroupCommit.Write write, WriteParts parts) throws IOException {
+        long position = write.position() - parts.logBytes();
+        for (int number = 0; number < parts.count(); number++) {
+            long index = write.index() - parts.count() + number;
+            EntryHead head = new EntryHead(RecordType.WRITES, index, 1, write.partsMicros(), write.revision());
+            applier.apply(head, position, parts.part(number), 0);
+            position += RecordHeader.BYTES + parts.sizeBytes(number);
+        }
+    }
+
+    private void applyLastRecords(List<GroupCommit.Write> writes) throws IOException {
         List<EntryHead> heads = new ArrayList<>(writes.size());
         List<ByteBuffer> payloads = new ArrayList<>(writes.size());
         long[] positions = new long[writes.size()];
         for (GroupCommit.Write write : writes) {
             positions[heads.size()] = write.position();
             heads.add(new EntryHead(RecordType.WRITES, write.index(), 1, write.timeMicros(), write.revision()));
-            payloads.add(write.frames().payload());
+            payloads.add(write.lastRecord().payload());
         }
         applier.apply(heads, positions, payloads);
     }
@@ -272,9 +306,19 @@ public final class StateMachine implements Closeable {
         upkeep.background().compactor().awaitMerged();
     }
 
-    /** Index of the last entry that has been applied. */
+    /** Index of the last entry that has been applied, or that waits for the commit of its large write. */
     public long appliedIndex() {
-        return applier.applied().index();
+        return applier.lastIndex();
+    }
+
+    /** True while entries wait for the commit of their large write. No checkpoint can cover them. */
+    public boolean isWithinWrite() {
+        return applier.isWithinWrite();
+    }
+
+    /** See {@link Applier#abandonOpenWrite}. */
+    void abandonOpenWrite() {
+        applier.abandonOpenWrite();
     }
 
     /** Term of the last entry that has been applied. */

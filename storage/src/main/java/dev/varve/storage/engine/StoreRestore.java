@@ -174,6 +174,7 @@ public final class StoreRestore implements Closeable {
                 RaftConfiguration.alone(node).toFrame().payload(),
                 0);
         commit();
+        state.abandonOpenWrite(); // The moment may lie within a large write.
         state.flush();
         state.closeInOrder();
         close();

@@ -77,6 +77,9 @@ public final class ClusterLevel {
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
+        if (frame.kind() == FrameKind.PART || frame.kind() == FrameKind.COMMIT) {
+            return LARGE_WRITES;
+        }
         if (frame.hasAttributes() || frame.keyspace() == Frames.ROWS || frame.kind() == FrameKind.MESSAGE) {
             return REDIS;
         }

@@ -3,6 +3,7 @@ package dev.varve.storage.format;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the frames of a record, with plain checksums. The salt is added later, when their place in the log is known.
@@ -23,6 +24,9 @@ public final class FrameEncoder {
     private int writes;
     private boolean addsData;
     private boolean shrinks;
+
+    /** The size of the records into which the write is cut; 0 if it is one record. */
+    private int partBytes;
 
     /** @param expectedBytes initial capacity; it grows as needed */
     public FrameEncoder(int expectedBytes) {
@@ -141,6 +145,16 @@ public final class FrameEncoder {
     /** Marks the frames as a write that removes members of collections and adds none. */
     public void markShrinking() {
         shrinks = true;
+    }
+
+    /** Lets the frames, which are one client write, reach the log in records of about this size. */
+    public void cutInto(int recordBytes) {
+        partBytes = recordBytes;
+    }
+
+    /** Cuts the finished frames into parts. Returns null if they are one record. */
+    public @Nullable WriteParts parts() {
+        return partBytes == 0 ? null : new WriteParts(this, partBytes);
     }
 
     /** How much of the reserve for deletes the frames may use. Keys of users, rows and messages count as data. */

@@ -21,6 +21,12 @@ public final class FrameKind {
     public static final byte CHUNK = (byte) 0x84;
     /** Bytes that the log does not interpret, such as a Raft configuration. */
     public static final byte OPAQUE = (byte) 0x85;
+
+    /** Begins a record that is a part of a large write: see {@link WriteParts}. */
+    public static final byte PART = (byte) 0x86;
+
+    /** Begins the record that makes the preceding parts a client write. */
+    public static final byte COMMIT = (byte) 0x87;
     /** The request id of the client write that starts here. The key is the id, the value its fingerprint. Reserved. */
     public static final byte REQUEST = 0x06;
     /** A published message. The key is the channel, the value the message. The index skips it. */
@@ -30,6 +36,6 @@ public final class FrameKind {
 
     /** True if this version does not know the kind and must not skip it. */
     public static boolean isUnsupported(byte kind) {
-        return kind < 0 && kind != PUT && kind != DELETE && kind != RANGE_DELETE && kind != OPAQUE;
+        return kind < 0 && (kind < PUT || kind == CHUNK || kind > COMMIT);
     }
 }

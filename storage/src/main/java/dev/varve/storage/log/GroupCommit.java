@@ -2,6 +2,7 @@ package dev.varve.storage.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -88,12 +89,15 @@ public final class GroupCommit implements AutoCloseable {
     public static final class Write {
 
         private final FrameEncoder frames;
+        private final @Nullable WriteParts parts;
+        private final FrameEncoder lastRecord;
         private final boolean force;
         private final @Nullable Completion completion;
         private long position;
         private long index;
         private long revision;
         private long timeMicros;
+        private long partsMicros;
 
         /**
          * @param frames its changes; the caller must no longer modify them
@@ -102,6 +106,8 @@ public final class GroupCommit implements AutoCloseable {
          */
         public Write(FrameEncoder frames, boolean force, @Nullable Completion completion) {
             this.frames = frames;
+            this.parts = frames.parts();
+            this.lastRecord = parts == null ? frames : parts.commit();
             this.force = force;
             this.completion = completion;
         }
@@ -111,6 +117,25 @@ public final class GroupCommit implements AutoCloseable {
             this.index = index;
             this.revision = revision;
             this.timeMicros = timeMicros;
+        }
+
+        void partsPlaced(long timeMicros) {
+            this.partsMicros = timeMicros;
+        }
+
+        /** Returns the parts that directly precede the write's record, in the same segment; null if it has none. */
+        public @Nullable WriteParts parts() {
+            return parts;
+        }
+
+        /** Returns the cluster time of the parts. */
+        public long partsMicros() {
+            return partsMicros;
+        }
+
+        /** Returns the frames of the record that takes the revision. */
+        public FrameEncoder lastRecord() {
+            return lastRecord;
         }
 
         /** True if no thread waits for the write, and a completion is called instead. */
@@ -344,7 +369,7 @@ public final class GroupCommit implements AutoCloseable {
      */
     private @Nullable IOException commit(Group group, LogWriter.Batch batch) {
         try {
-            log.write(batch, group.force, group.writes.size(), group.writes.getLast().index);
+            log.write(batch, group.force, group.writes);
             if (!forceDue && log.isForceDue()) {
                 forceDue = true;
                 forcer.wake();

@@ -2,9 +2,11 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.WaitLog;
 import java.io.Closeable;
 import java.io.IOException;
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. Reads take no lock.
  */
 public final class Log implements Closeable {
+
+    /** More than the commit of a write in parts takes, with a jump of the clock. */
+    private static final int COMMIT_BYTES_MAX = 256;
 
     private final SegmentSet segments;
     private final EntryIndex entries = new EntryIndex();
@@ -142,23 +147,42 @@ public final class Log implements Closeable {
      *     reserve for deletes
      */
     void append(GroupCommit.Write write) throws IOException {
+        WriteParts parts = write.parts();
+        if (parts == null) {
+            appendLastRecord(write);
+            return;
+        }
+        writer.makeRoom(state, Math.addExact(parts.logBytes(), COMMIT_BYTES_MAX));
+        try {
+            appendParts(parts);
+            write.partsPlaced(state.timeMicros());
+            appendLastRecord(write);
+        } catch (IOException | RuntimeException | Error e) {
+            throw writer.fail(e); // The log has entries that nobody will apply.
+        }
+    }
+
+    /** Parts may become void. So they cannot log a jump of the clock, and keep the time of the entry before them. */
+    private void appendParts(WriteParts parts) throws IOException {
+        for (int number = 0; number < parts.count(); number++) {
+            LogState next = new LogState(
+                    state.lastIndex() + 1, Math.max(1, state.lastTerm()), state.nextRevision(), state.timeMicros());
+            appended(next, writer.appendPart(next, parts, number));
+        }
+    }
+
+    private void appendLastRecord(GroupCommit.Write write) throws IOException {
+        FrameEncoder record = write.lastRecord();
         long index = state.lastIndex() + 1;
         long term = Math.max(1, state.lastTerm());
         long revision = state.nextRevision();
-        int frames = write.frames().frames();
-        long time = clock.stamp(write.frames(), frames == 0);
-        LogState next = new LogState(index, term, revision + write.frames().writes(), time);
+        int frames = record.frames();
+        long time = clock.stamp(record, frames == 0);
+        LogState next = new LogState(index, term, revision + record.writes(), time);
         long position = writer.append(
-                RecordType.WRITES,
-                index,
-                term,
-                time,
-                revision,
-                write.frames().payload(),
-                write.frames().frames(),
-                write.frames().claim());
+                RecordType.WRITES, index, term, time, revision, record.payload(), record.frames(), record.claim());
         appended(next, position);
-        if (write.frames().frames() > frames) { // Otherwise the time may have jumped since this write got its own.
+        if (record.frames() > frames) { // Otherwise the time may have jumped since this write got its own.
             clock.jumpLogged();
         }
         write.placed(position, index, revision, time);
@@ -175,14 +199,14 @@ public final class Log implements Closeable {
     }
 
     /**
-     * Writes a batch that ends with the given entry, and fsyncs it if {@code force} is true. The caller holds the
-     * commit lock.
+     * Writes the batch of some writes, and fsyncs it if {@code force} is true. The caller holds the commit lock.
      */
-    void write(LogWriter.Batch batch, boolean force, int writes, long index) throws IOException {
+    void write(LogWriter.Batch batch, boolean force, List<GroupCommit.Write> writes) throws IOException {
+        long index = writes.getLast().index();
         try {
-            writer.write(batch, force, writes);
+            writer.write(batch, force, writes.size());
         } catch (LogFailedException e) {
-            throw index - writes < writtenBySeal ? new OutcomeUnknownException(e) : e;
+            throw writes.getFirst().index() <= writtenBySeal ? new OutcomeUnknownException(e) : e;
         }
         lastIndex = index;
         if (force) {

@@ -50,7 +50,7 @@ public final class LogScanner {
     }
 
     /** Creates a scanner with another window size. */
-    LogScanner(Segment segment, int from, int windowBytes) throws IOException {
+    public LogScanner(Segment segment, int from, int windowBytes) throws IOException {
         this.segment = segment;
         this.limit = (int) Math.min(Integer.MAX_VALUE, segment.file().size());
         this.window = allocate(windowBytes).limit(0);

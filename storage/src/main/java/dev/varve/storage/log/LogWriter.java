@@ -8,6 +8,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
@@ -18,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -115,6 +117,9 @@ final class LogWriter {
         private int records;
         private long bytes;
 
+        /** The share of {@link #bytes} that is copied only when it is written. */
+        private long partBytes;
+
         boolean isEmpty() {
             return records == 0;
         }
@@ -131,6 +136,9 @@ final class LogWriter {
         private final int offset;
         private ByteBuffer bytes;
         private boolean seals;
+
+        /** Encodes the run's only record when it is written; null if {@link #bytes} has the records. */
+        private @Nullable Supplier<ByteBuffer> part;
 
         Run(Segment segment, int offset, ByteBuffer bytes) {
             this.segment = segment;
@@ -158,18 +166,8 @@ final class LogWriter {
             int frameCount,
             SpaceClaim claim)
             throws IOException {
-        throwIfFailed();
         int length = RecordHeader.BYTES + (frames == null ? 0 : frames.limit());
-        boolean reserve = claim != SpaceClaim.DELETES;
-        if (reserve) {
-            requireReserve(length, claim);
-        }
-        int left = remainingBytes() - length;
-        if (left < 0) {
-            roll(index, term, timeMicros, firstRevision, Math.addExact(length, part(length, claim)));
-        } else if (reserve && left < part(active.capacity(), claim)) {
-            allocator.requireSpare();
-        }
+        makeRoom(index, term, timeMicros, firstRevision, length, claim);
         provide(length);
         long position = LogPosition.of(active.number(), appendOffset);
         try {
@@ -178,6 +176,69 @@ final class LogWriter {
             throw fail(e); // Records that were appended before may be damaged.
         }
         return position;
+    }
+
+    /**
+     * Makes sure that the last segment takes so many bytes of data behind the given state.
+     *
+     * @throws IoErrors.DiskFullException if there is no space for them; the log is unchanged
+     */
+    void makeRoom(LogState state, int length) throws IOException {
+        makeRoom(
+                state.lastIndex() + 1,
+                state.lastTerm(),
+                state.timeMicros(),
+                state.nextRevision(),
+                length,
+                SpaceClaim.DATA);
+    }
+
+    private void makeRoom(long index, long term, long timeMicros, long revision, int length, SpaceClaim claim)
+            throws IOException {
+        throwIfFailed();
+        boolean reserve = claim != SpaceClaim.DELETES;
+        if (reserve) {
+            requireReserve(length, claim);
+        }
+        int left = remainingBytes() - length;
+        if (left < 0) {
+            roll(index, term, timeMicros, revision, Math.addExact(length, part(length, claim)));
+        } else if (reserve && left < part(active.capacity(), claim)) {
+            allocator.requireSpare();
+        }
+    }
+
+    /**
+     * Appends a part of a large write, for which {@link #makeRoom(LogState, int)} was called. Its frames are copied
+     * only when they are written. So the append lock is held briefly, and one buffer serves all parts.
+     *
+     * @param after the state of the log after the part
+     * @return its {@link LogPosition}
+     */
+    long appendPart(LogState after, WriteParts parts, int number) {
+        int length = RecordHeader.BYTES + parts.sizeBytes(number);
+        RecordHeader header = new RecordHeader(
+                length,
+                group,
+                RecordType.WRITES,
+                after.lastIndex(),
+                after.lastTerm(),
+                after.timeMicros(),
+                after.nextRevision(),
+                active.durableEnd(),
+                parts.frames(number));
+        Run run = new Run(active, appendOffset, ByteBuffer.allocate(0));
+        run.part = () -> {
+            ByteBuffer bytes = buffer(length);
+            encode(bytes, header, parts.part(number), run.segment.id(), run.offset);
+            return bytes;
+        };
+        pending.runs.add(run);
+        appendOffset = run.offset + length;
+        pending.records++;
+        pending.bytes += length;
+        pending.partBytes += length;
+        return LogPosition.of(active.number(), run.offset);
     }
 
     /**
@@ -300,7 +361,7 @@ final class LogWriter {
     /** Returns the buffer of the current run, with this many bytes free at its position. */
     private ByteBuffer room(int bytes) {
         Run run = pending.runs.isEmpty() ? null : pending.runs.getLast();
-        if (run == null || run.segment != active) {
+        if (run == null || run.segment != active || run.part != null) {
             run = new Run(active, appendOffset, buffer(bytes));
             pending.runs.add(run);
         }
@@ -353,9 +414,9 @@ final class LogWriter {
         return active;
     }
 
-    /** Returns the number of bytes that were appended and not yet taken. */
+    /** Returns the number of bytes that were copied and not yet taken. It is 0 only if no record is pending. */
     long pendingBytes() {
-        return pending.bytes;
+        return pending.bytes - pending.partBytes;
     }
 
     /** Returns how many more bytes fit in the last segment. Exact under the append lock. */
@@ -397,9 +458,10 @@ final class LogWriter {
         try {
             for (Run run : batch.runs) {
                 Segment segment = run.segment;
-                int end = run.offset + run.bytes.position();
-                patient.write(segment.file(), run.bytes.flip(), run.offset, !force && !run.seals);
-                recycle(run.bytes);
+                ByteBuffer bytes = run.part == null ? run.bytes : run.part.get();
+                int end = run.offset + bytes.position();
+                patient.write(segment.file(), bytes.flip(), run.offset, !force && !run.seals);
+                recycle(bytes);
                 segment.written(end);
                 if (force && !run.seals && Math.max(batch.bytes, usualBytes) <= MAX_BYTES_TO_WRITE_AHEAD) {
                     segment.writeAhead();

@@ -2,11 +2,14 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.format.Checksum;
+import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.CacheUpdates;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
@@ -14,6 +17,7 @@ import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.log.LogPosition;
+import dev.varve.storage.log.SegmentSet;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -30,6 +34,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>A memtable may become full in the middle of an entry. Then the frozen part of the entry is flushed with a
  * checkpoint before the entry. So a replay repeats the entry. A repeated change has the same key and revision, so it
  * replaces itself.
+ *
+ * <p>The {@linkplain WriteParts parts} of a large write are applied together with its commit, as if they were one
+ * entry. Until then {@link #applied} stays before the first part, and so does every checkpoint.
  */
 public final class Applier {
 
@@ -42,6 +49,7 @@ public final class Applier {
     private final CacheUpdates updates;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
+    private final OpenWrite open;
 
     /** Held while an entry is applied or the memtable is frozen, since different threads may do these. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -71,6 +79,7 @@ public final class Applier {
     private int keyLength;
 
     /**
+     * @param segments has the entries
      * @param keys learns of every change
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
@@ -79,6 +88,7 @@ public final class Applier {
     public Applier(
             StateOptions options,
             VersionSet versions,
+            SegmentSet segments,
             KeyCache keys,
             Applied begin,
             Runnable onFreeze,
@@ -88,6 +98,7 @@ public final class Applier {
         this.keys = keys;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
+        this.open = new OpenWrite(segments);
         this.updates = new CacheUpdates(keys);
         this.applied = new AtomicReference<>(begin);
         byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
@@ -120,6 +131,26 @@ public final class Applier {
         return Objects.requireNonNull(applied.get());
     }
 
+    /** The last entry that was passed to this object. It is later than {@link #applied} within a large write. */
+    public long lastIndex() {
+        return Math.max(open.lastIndex(), applied().index());
+    }
+
+    /** True if the last entries are parts of a write that may still be committed. */
+    public boolean isWithinWrite() {
+        return open.lastIndex() != 0;
+    }
+
+    /** Takes the parts at the end of the log as void, since their writer is gone. */
+    public void abandonOpenWrite() {
+        lock.lock();
+        try {
+            voidOpenWrite();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** How full the active memtable is, by the limit that it is closest to: 0 to about 1. */
     public double fill() {
         Applied seen = applied(); // Read first, since this volatile read makes the other fields visible.
@@ -131,7 +162,7 @@ public final class Applier {
                         (double) coveredRecords / options.checkpointRecords()));
     }
 
-    /** Applies an entry; see {@link #writes}. */
+    /** Applies an entry; its checksums are salted with this segment id, or plain if that is 0. */
     public void apply(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
         lock.lock();
         try {
@@ -163,41 +194,117 @@ public final class Applier {
     }
 
     private void applyNext(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
-        if (entry.index() != applied().index() + 1) {
-            throw new IllegalStateException("entry " + entry.index() + " cannot be applied after entry "
-                    + applied().index());
+        if (entry.index() != lastIndex() + 1) {
+            throw new IllegalStateException("entry " + entry.index() + " cannot be applied after entry " + lastIndex());
         }
+        if (open.add(entry, position, payload)) {
+            return;
+        }
+        int parts = WriteParts.committedBy(payload);
+        if (parts != WriteParts.NONE) {
+            commit(entry, position, payload, saltedWith, parts);
+            return;
+        }
+        if (open.parts() > 0) {
+            voidOpenWrite();
+            if (open.add(entry, position, payload)) {
+                return;
+            }
+        }
+        freezeIfDue(position);
+        long revision = entry.firstRevision() - 1;
+        boolean isVoid = WriteParts.numberOf(payload) != WriteParts.NONE; // Raft has refused an earlier part.
+        if (entry.type() == RecordType.CONFIGURATION) {
+            configuration(entry, payload);
+        } else if (entry.type() == RecordType.WRITES && !isVoid) {
+            announce(entry);
+            revision = changes(revision, position, payload, saltedWith, position);
+        }
+        finish(entry, revision, position, payload.limit());
+    }
+
+    private void announce(EntryHead entry) {
+        for (int i = 0; i < rowListeners.size(); i++) {
+            rowListeners.get(i).entry(entry.firstRevision());
+        }
+    }
+
+    private void freezeIfDue(long position) {
         if (coveredBytes >= options.checkpointBytes() || coveredRecords >= options.checkpointRecords()) {
             freeze(position, 0);
         }
-        switch (entry.type()) {
-            case WRITES -> writes(entry, position, payload, saltedWith);
-            case CONFIGURATION -> configuration(entry, position, payload);
-            case NO_OP, TRUNCATION, RESET, SEAL, DURABLE ->
-                finish(entry, entry.firstRevision() - 1, position, payload.limit());
+    }
+
+    /** Applies the parts of the open write, and the entry that commits them. */
+    private void commit(EntryHead entry, long position, ByteBuffer payload, long saltedWith, int parts)
+            throws IOException {
+        if (parts == 0 || parts != open.parts()) {
+            throw new CorruptionException(
+                    "the log",
+                    0,
+                    "entry " + entry.index() + " commits " + parts + " parts, but follows " + open.parts());
+        }
+        long start = open.entries().getFirst().position();
+        freezeIfDue(start);
+        announce(entry);
+        long revision = changes(entry.firstRevision() - 1, position, payload, saltedWith, start);
+        for (OpenWrite.Entry part : open.entries()) {
+            if (part.configuration() == null) {
+                changes(
+                        entry.firstRevision(),
+                        part.position(),
+                        open.read(part),
+                        open.segment(part).id(),
+                        start);
+            }
+        }
+        endOpenWrite();
+        finish(entry, revision, position, payload.limit());
+        open.clear();
+    }
+
+    /** Moves behind the postponed entries, whose parts are void. */
+    private void voidOpenWrite() {
+        if (open.parts() > 0) {
+            endOpenWrite();
+            OpenWrite.Entry last = open.entries().getLast();
+            finish(last.head(), last.head().firstRevision() - 1, last.position(), last.payloadBytes());
+            open.clear();
+        }
+    }
+
+    /** Counts the postponed entries, and records the configurations among them. Does not move {@link #applied}. */
+    private void endOpenWrite() {
+        for (OpenWrite.Entry each : open.entries()) {
+            coveredBytes += each.payloadBytes();
+            ByteBuffer configuration = each.configuration();
+            if (configuration != null) {
+                configuration(each.head(), configuration);
+            }
         }
     }
 
     /**
-     * Applies client writes.
+     * Adds the changes of a record to the memtable.
      *
-     * @param entry the entry without its payload
-     * @param position position of its record
+     * @param before the revision of the frames that precede the first one of a client write
+     * @param position position of the record
      * @param payload its frames
      * @param saltedWith id of the segment if the checksums are salted, as on disk; else 0
+     * @param start where a replay must begin if the memtable becomes full
+     * @return the revision of the last frame
      */
-    private void writes(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
-        long revision = entry.firstRevision() - 1;
+    private long changes(long before, long position, ByteBuffer payload, long saltedWith, long start)
+            throws IOException {
+        long revision = before;
         FrameCursor frames = FrameCursor.trusted(payload);
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
         ranges.clear(); // An entry that has failed may have left some.
-        for (int i = 0; i < rowListeners.size(); i++) {
-            rowListeners.get(i).entry(entry.firstRevision());
-        }
+
         while (frames.next()) {
             if (frames.first() || frames.kind() != FrameKind.RANGE_DELETE || ranges.size() >= RANGES_AT_ONCE) {
-                endRanges(position);
+                endRanges(start);
             }
             if (frames.first()) {
                 revision++;
@@ -210,16 +317,16 @@ public final class Applier {
                 int offset = base + frames.offset();
                 int checksum = frames.payload().getInt(frames.offset())
                         ^ (saltedWith == 0 ? 0 : Checksum.salt(saltedWith, offset));
-                add(frames, revision, LogPosition.of(LogPosition.segmentNumber(position), offset), checksum, position);
+                add(frames, revision, LogPosition.of(LogPosition.segmentNumber(position), offset), checksum, start);
                 changes++;
             } else if (frames.kind() == FrameKind.RANGE_DELETE) {
                 addRange(frames, revision);
                 changes++;
             }
         }
-        endRanges(position);
+        endRanges(start);
         coveredRecords += changes;
-        finish(entry, revision, position, payload.limit());
+        return revision;
     }
 
     private void add(FrameCursor frames, long revision, long framePosition, int checksum, long recordPosition) {
@@ -307,7 +414,7 @@ public final class Applier {
     }
 
     /** Records a Raft configuration. */
-    private void configuration(EntryHead entry, long position, ByteBuffer payload) {
+    private void configuration(EntryHead entry, ByteBuffer payload) {
         byte[] bytes = new byte[payload.limit()];
         payload.get(0, bytes);
         Applied before = applied();
@@ -319,7 +426,6 @@ public final class Applier {
                 before.position(),
                 bytes,
                 entry.index()));
-        finish(entry, entry.firstRevision() - 1, position, payload.limit());
     }
 
     private void finish(EntryHead entry, long revision, long position, int payloadBytes) {
