@@ -22,7 +22,7 @@ public record RespOptions(
         long scriptMemoryBytes) {
 
     public static final RespOptions DEFAULT =
-            new RespOptions(null, "varve", Database.COUNT, Duration.ofSeconds(1), 64L << 20);
+            new RespOptions(null, "varve", Database.COUNT, Duration.ofSeconds(30), 64L << 20);
 
     public RespOptions {
         ServerOptions.checkAdvertised("--advertise-resp", advertised);

@@ -58,6 +58,7 @@ public final class VarveServer implements AutoCloseable {
     private final ServerOptions options;
     private final ServedStore served;
     private final ExecutorService reads;
+    private final Scripts scripts;
     private final ClientPorts ports;
     private final CertificateWatch certificates;
     private final @Nullable WarmUp warmUp;
@@ -67,12 +68,14 @@ public final class VarveServer implements AutoCloseable {
             ServerOptions options,
             ServedStore served,
             ExecutorService reads,
+            Scripts scripts,
             ClientPorts ports,
             CertificateWatch certificates,
             @Nullable WarmUp warmUp) {
         this.options = options;
         this.served = served;
         this.reads = reads;
+        this.scripts = scripts;
         this.ports = ports;
         this.certificates = certificates;
         this.warmUp = warmUp;
@@ -140,7 +143,7 @@ public final class VarveServer implements AutoCloseable {
                     "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));
             ports.serve(served, journal, secret, gauges);
             WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
-            return new VarveServer(options, served, reads, ports, certificates, warmUp);
+            return new VarveServer(options, served, reads, redis, ports, certificates, warmUp);
         } catch (Throwable e) {
             if (ports != null) {
                 ports.close();
@@ -242,6 +245,7 @@ public final class VarveServer implements AutoCloseable {
         ports.loops().drain(options.timeouts().shutdown().toNanos());
         reads.shutdown();
         ports.close();
+        scripts.stop();
         awaitReads();
         served.close();
         certificates.close();

@@ -39,7 +39,7 @@ final class RedisSettings {
     @Option(
             names = "--script-time-limit",
             paramLabel = "DURATION",
-            defaultValue = "1s",
+            defaultValue = "30s",
             converter = Durations.class,
             description = "How long a Lua script can compute. One that takes longer fails and writes nothing."
                     + " Default: ${DEFAULT-VALUE}.")

@@ -50,6 +50,26 @@ class ThreadShareTest {
     }
 
     @Test
+    void expelledTasksRunAtOnceAndOnlyOnce() {
+        submit("ann", 4);
+        submit("bob", 3);
+        assertThat(running).hasSize(4);
+        assertThat(share.expel(Tenant.user("eve")::equals, Runnable::run)).isFalse();
+
+        assertThat(share.expel(Tenant.user("ann")::equals, task -> {
+                    done.add("expelled");
+                    task.run();
+                }))
+                .isTrue();
+        assertThat(running).hasSize(6);
+        runAll();
+
+        assertThat(done).hasSize(9).containsSequence("expelled", "ann", "expelled", "ann");
+        assertThat(share.isAwaited()).isFalse();
+        assertThat(share.tasks()).isZero();
+    }
+
+    @Test
     void tasksThatWaitStillRunWhenThePoolStops() {
         submit("ann", 10_000);
         stopped = true;

@@ -8,10 +8,29 @@ import java.util.function.Predicate;
 /** The calls that have run for some milliseconds on this node, which {@code SCRIPT KILL} can end. Thread-safe. */
 final class LongRuns {
 
-    private final Map<ScriptCall, Tenant> calls = new HashMap<>();
+    /** Bound while a thread runs a task that was killed before it had a thread. */
+    private static final ScopedValue<Boolean> KILLED = ScopedValue.newInstance();
 
+    private final Map<ScriptCall, Tenant> calls = new HashMap<>();
+    private boolean closed;
+
+    /** Runs a task whose calls are killed as soon as they are long. */
+    static void runKilled(Runnable task) {
+        ScopedValue.where(KILLED, true).run(task);
+    }
+
+    /** Called by the thread that runs the call. */
     synchronized void add(ScriptCall call, Tenant tenant) {
         calls.put(call, tenant);
+        if (closed || KILLED.isBound()) {
+            call.kill();
+        }
+    }
+
+    /** Kills all calls, also later ones. */
+    synchronized void close() {
+        closed = true;
+        var _ = kill(_ -> true);
     }
 
     /** Afterwards nobody kills the call. */

@@ -23,10 +23,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
      */
     private static final long SHORT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    /**
-     * Waits may prolong the scripts by so much beyond their time limit. The client of a write waits half a second
-     * longer, and so learns that nothing was written.
-     */
+    /** Waits may prolong the scripts by so much beyond their time limit. */
     private static final int WAIT_SECONDS_MAX = 2;
 
     /** Stops a script that shares a write with other commands, and has to run alone. */
@@ -95,7 +92,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
         if (allNanos > SHORT_NANOS && !readsCpu) {
             becomeLong(elapsedNanos);
         } else if (allNanos > SHORT_NANOS) {
-            needThread(); // The view then checks its own deadline.
+            needThread(); // The view then checks its own deadline, and tells the client that the script advances.
         }
         long limitNanos = call.extraNanos();
         if (allNanos <= limitNanos && (call.isAlone() || elapsedNanos <= SHORT_NANOS)) {

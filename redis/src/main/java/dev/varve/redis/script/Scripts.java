@@ -130,9 +130,18 @@ public final class Scripts implements EncodedOperation.Decoder {
         cache.clear();
     }
 
-    /** Ends the long runs of some tenants on this node, which then write nothing. Returns whether there are any. */
+    /**
+     * Ends the long runs of some tenants on this node, which then write nothing. Their calls that wait for a thread get
+     * one at once, and end in the same way unless they are short. Returns whether there are any of either kind.
+     */
     public boolean kill(Predicate<Tenant> tenants) {
-        return longRuns.kill(tenants);
+        boolean waited = share.expel(tenants, LongRuns::runKilled); // First, or they would take the freed threads.
+        return longRuns.kill(tenants) || waited;
+    }
+
+    /** Ends every long run from now on, because the server stops and no client waits any more. */
+    public void stop() {
+        longRuns.close();
     }
 
     /** Lets the scripts of a connection that has ended count with those of all other such connections. */

@@ -474,6 +474,41 @@ class ScriptsTest {
     }
 
     @Test
+    void otherUsersGetThreadsAndOneKillAlsoEndsTheLongScriptsThatWaitForOne() {
+        String finite = "for i = 1, 1e5 do end return 1";
+        scripts.setTimeLimitMillis(Scripts.TIME_LIMIT_MAX.toMillis());
+        List<CompletableFuture<String>> endless = IntStream.range(0, THREADS)
+                .mapToObj(i -> submit(ANN, call(scripts, "while true do end", "1", "killed" + i)))
+                .toList();
+        scripts.setTimeLimitMillis(0);
+        assertThat(submit(BOB, call(scripts, finite, "0")).join()).isEqualTo(":1");
+        assertThat(scripts.kill(BOB::equals)).isFalse();
+
+        // The clock stands still, so no script is long yet, and this kill reaches only those that wait.
+        assertThat(scripts.kill(ANN::equals)).isTrue();
+        tickNanos = 10_000;
+        try {
+            assertThat(endless.subList(THREADS / 2, THREADS))
+                    .allMatch(reply -> reply.join().contains("Script killed by user"));
+            assertThat(endless.subList(0, THREADS / 2)).noneMatch(CompletableFuture::isDone);
+        } finally {
+            while (!endless.stream().allMatch(CompletableFuture::isDone)) {
+                scripts.kill(ANN::equals);
+                LockSupport.parkNanos(1_000_000);
+            }
+            tickNanos = 0;
+        }
+    }
+
+    @Test
+    void aStoppedNodeEndsEveryLongScript() {
+        Scripts stopped = node();
+        stopped.stop();
+
+        assertThat(whileTimePasses(call(stopped, "while true do end", "0"))).contains("Script killed");
+    }
+
+    @Test
     void aLineIsLoggedOnceAlthoughTheRunIsRepeated() {
         eval("redis.log(redis.LOG_DEBUG, 'no') redis.log(redis.LOG_WARNING, 'a\\nb', 1) for i = 1, 1e5 do end");
 

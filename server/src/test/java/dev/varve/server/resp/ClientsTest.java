@@ -93,7 +93,7 @@ class ClientsTest extends WaitingFixture {
     void configChangesAllSettingsOrNone() throws Exception {
         assertThat(call(other, "CONFIG SET lua-time-limit 70 appendonly no"))
                 .startsWith("-ERR CONFIG SET cannot change 'appendonly'");
-        assertThat(call(other, "CONFIG GET lua-time-limit")).isEqualTo("*2 lua-time-limit 1000");
+        assertThat(call(other, "CONFIG GET lua-time-limit")).isEqualTo("*2 lua-time-limit 30000");
         assertThat(call(other, "CONFIG SET lua-time-limit 70 set-max-intset-entries 3"))
                 .isEqualTo("+OK");
         assertThat(call(other, "CONFIG GET busy-* *intset*"))
