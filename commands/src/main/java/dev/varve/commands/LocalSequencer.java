@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
@@ -39,6 +40,7 @@ public final class LocalSequencer implements AutoCloseable {
     private final Store store;
     private final Users users;
     private final OverdueKeys overdue;
+    private final StoredCounts counts;
     private final int maxLevel;
     private final List<Consumer<@Nullable StoreException>> timeWaiters = new ArrayList<>();
 
@@ -81,12 +83,9 @@ public final class LocalSequencer implements AutoCloseable {
         // The log refuses writes while too many bytes are pending. So large writes wait in the sequencer when they
         // fill three quarters of that limit. The rest is for small writes.
         long valueBytes = PendingCommand.LOG_COPIES * (limits.maxPendingBytes() * 3L / 4);
-        this.sequencer = new WriteSequencer(
-                new StoredState(store, users, overdue, thresholds),
-                this::prepare,
-                coldReads,
-                SequencerLimits.defaults(),
-                valueBytes);
+        StoredState state = new StoredState(store, users, overdue, thresholds);
+        this.counts = state.counts();
+        this.sequencer = new WriteSequencer(state, this::prepare, coldReads, SequencerLimits.defaults(), valueBytes);
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
         sequencer.raiseLevelBy(this::raise);
         raiseForDeadlines();
@@ -216,6 +215,11 @@ public final class LocalSequencer implements AutoCloseable {
         }
         overdue.assumeTime(micros);
         return null;
+    }
+
+    /** Returns the counts for ranks, which readers share with the writes. */
+    public StoredCounts counts() {
+        return counts;
     }
 
     /** Returns what hides overdue keys from readers. */

@@ -1,10 +1,13 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -333,6 +336,16 @@ final class PriorState implements ReadCosts {
                 throw stop(Wait.COMMIT);
             }
         };
+    }
+
+    /** Returns the counts of these rows, or null if there are none. */
+    @Nullable
+    Buckets counts(Key key, CountRequest request) {
+        if (key.awaitsTrim) {
+            throw stop(Wait.COMMIT);
+        }
+        StoredCounts counts = state.counts();
+        return counts == null ? null : counts.ofWrite(request, key.pendingRows, command.tenant(), this);
     }
 
     /** Stops the run unless its command holds a range, and so may delete it. */

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
@@ -84,6 +85,11 @@ public interface StateReader {
     /** Returns the maximum size of a write with several changes. */
     default int batchBytesMax() {
         return limits().writeBytesMax();
+    }
+
+    /** Returns the counts for ranks, or null if each command has to count for itself. */
+    default @Nullable StoredCounts counts() {
+        return null;
     }
 
     /** Returns the sizes at which collections change their layout. */

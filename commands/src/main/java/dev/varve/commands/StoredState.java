@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.ReadableRanges;
@@ -33,6 +34,7 @@ public final class StoredState implements StateReader {
     private final RandomGenerator random;
     private final Users users;
     private final OverdueKeys overdue;
+    private final StoredCounts counts;
 
     /** @param users the users of the store */
     public StoredState(Store store, Users users, OverdueKeys overdue) {
@@ -51,6 +53,7 @@ public final class StoredState implements StateReader {
         this.limits = ValueLimits.of(store.options());
         this.users = users;
         this.overdue = overdue;
+        this.counts = new StoredCounts(store);
     }
 
     @Override
@@ -126,6 +129,11 @@ public final class StoredState implements StateReader {
     @Override
     public int batchBytesMax() {
         return batchBytesMax;
+    }
+
+    @Override
+    public StoredCounts counts() {
+        return counts;
     }
 
     @Override

@@ -1,6 +1,8 @@
 package dev.varve.commands;
 
 import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.DeadRows;
 import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Head;
@@ -108,6 +110,11 @@ final class WriteView extends LimitedView {
             this.origin = null;
             this.rows = KeyRows.create(name.key, type, random().nextLong(), state.thresholds(), prior, this);
             this.isChanged = true;
+        }
+
+        @Override
+        public @Nullable Buckets counts(CountRequest request) {
+            return prior.counts(prior.key(name.key, Need.VERSION), request);
         }
 
         @Override

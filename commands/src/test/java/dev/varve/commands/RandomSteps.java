@@ -18,7 +18,7 @@ import java.util.Random;
 record RandomSteps(long seed, byte[] first, byte[] second) implements Operation {
 
     /** A few steps reach both forms, values outside the head, and range tombstones. */
-    static final Thresholds TINY = new Thresholds(4, 44, 3, 2, Integer.MAX_VALUE, 1 << 20);
+    static final Thresholds TINY = new Thresholds(4, 44, 3, 2, Integer.MAX_VALUE, 1 << 20, 2);
 
     private static final int SUFFIXES = 12;
 

@@ -100,6 +100,12 @@ final class HttpCluster implements AutoCloseable {
         }
     }
 
+    VarveServer server(String node) {
+        synchronized (running) {
+            return Objects.requireNonNull(running.get(node));
+        }
+    }
+
     void stop(String node) {
         VarveServer server;
         synchronized (running) {

@@ -1,5 +1,7 @@
 package dev.varve.service;
 
+import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.ReadCosts;
@@ -47,6 +49,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** What an answer takes for a value besides its bytes. */
     static final int VALUE_BYTES = 16;
 
+    /** The view keeps the counts for ranks of so many collections. */
+    private static final int RANKED_MAX = 16;
+
     /** What the operations need, and this view may not use. */
     enum Need {
         /** The disk, since something is not in memory. */
@@ -76,6 +81,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private final Reading reading;
     private final Caller caller;
     private final StoredKeys keys;
+    private final @Nullable Snapshot snapshot;
     private final boolean isFixed;
     private final boolean resident;
     private final LongPredicate fits;
@@ -103,14 +109,27 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private @Nullable Stored head;
 
+    /** The collection that was opened last at a snapshot. */
+    private Map.@Nullable Entry<byte[], KeyRows> opened;
+
+    /** The earlier ones that have counts. Fetching these again would take longer with each write. Null if none. */
+    private @Nullable Map<byte[], KeyRows> ranked;
+
     /** The key that the present operation has looked up last. It may ask for its type first, and then for its value. */
     private byte @Nullable [] countedKey;
 
     private int hits;
     private int misses;
 
-    /** @param fixed keys of one revision; null to read the newest state */
-    private ReadView(Reading reading, @Nullable StoredKeys fixed, boolean resident, LongPredicate fits) {
+    /** Without a moment and a snapshot, the view reads the newest state. */
+    private ReadView(
+            Reading reading,
+            @Nullable MomentKeys moment,
+            @Nullable Snapshot snapshot,
+            boolean resident,
+            LongPredicate fits) {
+        StoredKeys fixed = snapshot == null ? moment : StoredKeys.of(snapshot);
+        this.snapshot = snapshot;
         this.reading = reading;
         this.caller = reading.caller.current();
         this.keys = fixed == null ? reading.store.reader().newest() : fixed;
@@ -127,12 +146,12 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
      * @param fits tells whether there is memory for values of this size
      */
     static ReadView resident(Reading reading, @Nullable MomentKeys moment, LongPredicate fits) {
-        return new ReadView(reading, moment, true, fits);
+        return new ReadView(reading, moment, null, true, fits);
     }
 
     /** Like {@link #resident}, for a thread that may wait for the disk. */
     static ReadView waiting(Reading reading, @Nullable Snapshot snapshot, LongPredicate fits) {
-        return new ReadView(reading, snapshot == null ? null : StoredKeys.of(snapshot), false, fits);
+        return new ReadView(reading, null, snapshot, false, fits);
     }
 
     /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
@@ -246,8 +265,35 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         if (found == null) {
             return null;
         }
-        RowSource stored = new StoredRows(keys, this);
-        return KeyRows.open(key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, this);
+        KeyRows rows = ranked(key);
+        if (rows == null) {
+            RowSource stored = new StoredRows(keys, this);
+            rows = KeyRows.open(key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, this);
+        }
+        opened = snapshot == null ? null : Map.entry(key, rows);
+        return rows;
+    }
+
+    /** Returns a collection if an earlier operation has asked for its ranks. */
+    private @Nullable KeyRows ranked(byte[] key) {
+        if (opened != null && opened.getValue().hasCounts()) {
+            ranked = (ranked == null || ranked.size() > RANKED_MAX) ? new TreeMap<>(Arrays::compare) : ranked;
+            ranked.put(opened.getKey(), opened.getValue());
+        }
+        return ranked == null ? null : ranked.get(key);
+    }
+
+    @Override
+    public @Nullable Buckets counts(CountRequest request) {
+        if (snapshot == null) {
+            needThread();
+            throw new Stop(Need.SNAPSHOT);
+        }
+        return reading.replica.counts().ofSnapshot(request, snapshot, tenant(), this, () -> {
+            if (reading.renewsSnapshot()) {
+                throw new Stop(Need.SNAPSHOT);
+            }
+        });
     }
 
     /** Stops the operations before they see a row that is newer than its head. */

@@ -29,6 +29,7 @@ final class Reading {
 
     private boolean hasTime;
     private boolean triedAgain;
+    private boolean renewedSnapshot;
 
     /** @throws StoreException if the node has no store now */
     Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
@@ -120,6 +121,13 @@ final class Reading {
         request.waitsFor(ReadRequest.Wait.DISK);
         request.suspend().execute(() -> guarded(request, step));
         return true;
+    }
+
+    /** Returns whether the read may begin again only to get a newer snapshot. It may do so once. */
+    boolean renewsSnapshot() {
+        boolean first = !renewedSnapshot;
+        renewedSnapshot = true;
+        return first;
     }
 
     /** Returns a snapshot without the keys that have expired. */

@@ -52,6 +52,11 @@ public final class Generation {
         return rowKey;
     }
 
+    /** Like {@link #suffix}, for the bound of a range. For {@link #end} it is above all suffixes that are counted. */
+    byte[] bound(byte[] rowKey) {
+        return Arrays.equals(rowKey, end()) ? new byte[] {(byte) 0xff} : suffix(rowKey);
+    }
+
     byte[] suffix(byte[] rowKey) {
         return Arrays.copyOfRange(rowKey, prefix.length, rowKey.length);
     }

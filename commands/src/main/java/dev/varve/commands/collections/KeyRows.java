@@ -40,6 +40,11 @@ public final class KeyRows implements Rows {
 
         /** May refuse the write, which has become larger. */
         void afterChange();
+
+        /** Returns the {@link StoredCounts} of the rows as they were before the command, or null if there are none. */
+        default @Nullable Buckets counts(CountRequest request) {
+            return null;
+        }
     }
 
     /** Single deletes of a range may take so many bytes, which matters with long keys. */
@@ -221,6 +226,35 @@ public final class KeyRows implements Rows {
         } else {
             visit(generation().start(), generation().end(), false, visitor);
         }
+    }
+
+    @Override
+    public long count(byte[] from, byte[] to, long readsMax) {
+        return isCountable(from, to) ? counter().count(from, to, readsMax) : Rows.super.count(from, to, readsMax);
+    }
+
+    @Override
+    public byte @Nullable [] suffixAt(byte[] from, byte[] to, boolean descending, long index) {
+        return isCountable(from, to)
+                ? counter().suffixAt(from, to, descending, index)
+                : Rows.super.suffixAt(from, to, descending, index);
+    }
+
+    private boolean isCountable(byte[] from, byte[] to) {
+        return listed == null && count > 0 && RowCounter.takes(from, to);
+    }
+
+    private RowCounter counter() {
+        OuterRows rows = outer();
+        if (rows.counter == null) {
+            rows.counter = new RowCounter(this, rows, owner, costs, thresholds.bucketRows());
+        }
+        return rows.counter;
+    }
+
+    /** Returns whether this object has counts that make its further questions for ranks quick. */
+    public boolean hasCounts() {
+        return outer != null && outer.counter != null && outer.counter.hasBuckets();
     }
 
     private void visit(List<Entry> entries, Visitor visitor) {

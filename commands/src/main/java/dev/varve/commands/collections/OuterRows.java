@@ -29,6 +29,10 @@ final class OuterRows {
     private boolean isChanged;
     private RowSource source;
 
+    /** Learns of each change, once the command has asked for a rank. */
+    @Nullable
+    RowCounter counter;
+
     /**
      * @param patchNumber the generation of the patch that the head names, or 0
      * @param below null if the command has created the collection
@@ -62,16 +66,36 @@ final class OuterRows {
         source.scan(from, to, descending, visitor);
     }
 
+    RowSource source() {
+        return source;
+    }
+
+    /** Returns the stored counts with the command's changes. Returns null if there are none, or rows lie elsewhere. */
+    @Nullable
+    Buckets counts(CountRequest request, KeyRows.Owner owner) {
+        if (below == null || isInPieces || (patch != null && (isChanged || !patch.isEmpty(below)))) {
+            return null;
+        }
+        Buckets stored = owner.counts(request);
+        return stored == null ? null : changes.count(stored, generation, below, costs);
+    }
+
     // ---- Changing ----
 
     /** @param existed whether the row exists until now */
     void put(byte[] suffix, byte[] value, boolean existed) {
         set(generation.rowKey(suffix), value, existed);
+        if (counter != null && !existed) {
+            counter.add(suffix, 1);
+        }
     }
 
     /** Deletes a row that exists. */
     void delete(byte[] suffix) {
         set(generation.rowKey(suffix), null, true);
+        if (counter != null) {
+            counter.add(suffix, -1);
+        }
     }
 
     private void set(byte[] rowKey, byte @Nullable [] value, boolean existed) {
@@ -91,6 +115,9 @@ final class OuterRows {
     }
 
     void deleteRange(byte[] from, byte[] to) {
+        if (counter != null) {
+            counter.forget(generation.bound(from), generation.bound(to));
+        }
         if (below == null) {
             changes.discard(from, to);
             return;

@@ -186,6 +186,25 @@ public final class RowChanges {
         write.rows.forEach(rows::remove);
     }
 
+    /**
+     * Returns counts as these changes leave them.
+     *
+     * @param buckets the counts of the rows below, which may have some of these changes already
+     */
+    Buckets count(Buckets buckets, Generation generation, RowSource below, ReadCosts costs) {
+        Buckets[] changed = {buckets};
+        ranges(generation.rowKey(buckets.from), generation.rowKey(buckets.to))
+                .ranges
+                .forEach((from, to) -> changed[0] = changed[0].forget(generation.suffix(from), generation.suffix(to)));
+        changed[0].forEachCounted(part ->
+                forEachRow(generation.rowKey(part.from), generation.rowKey(part.to), (rowKey, value) -> {
+                    costs.spend(1, 0);
+                    int change = (value == null ? 0 : 1) - (below.row(rowKey, false) == null ? 0 : 1);
+                    changed[0] = changed[0].add(generation.suffix(rowKey), change);
+                }));
+        return changed[0];
+    }
+
     /** Returns some rows as these changes leave them, now and after further changes. */
     public RowSource over(RowSource below, ReadCosts costs) {
         return new RowSource() {

@@ -16,7 +16,10 @@
  * }
  * }
  *
- * <p>A head is immutable. All other objects are used by one thread at a time.
+ * <p>Ranks come from {@link dev.varve.commands.collections.Buckets}, the numbers of rows in small ranges. Commands
+ * share them through the {@link dev.varve.commands.collections.StoredCounts} of their store, which are thread-safe.
+ *
+ * <p>Heads and buckets are immutable. All other objects are used by one thread at a time.
  */
 @NullMarked
 package dev.varve.commands.collections;

@@ -1,5 +1,7 @@
 package dev.varve.commands.operations;
 
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +61,29 @@ public interface Rows {
 
     /** Visits all rows: those of a small collection in the order of insertion, otherwise in ascending order. */
     void forEach(Visitor visitor);
+
+    /**
+     * Returns the number of rows from one suffix (inclusive) to another (exclusive). If both begin with the same byte,
+     * only the first question reads all these rows, and later ones take logarithmic time.
+     *
+     * @param readsMax lets the method return -1 after it has read about so many rows that were not counted yet
+     */
+    default long count(byte[] from, byte[] to, long readsMax) {
+        long[] count = {0};
+        scan(from, to, false, _ -> ++count[0] <= readsMax);
+        return count[0] <= readsMax ? count[0] : -1;
+    }
+
+    /**
+     * Returns the suffix of the row that a {@link #scan} would visit after so many others, or null if it has no more.
+     * The costs are those of {@link #count(byte[], byte[], long)}.
+     */
+    default byte @Nullable [] suffixAt(byte[] from, byte[] to, boolean descending, long index) {
+        List<byte[]> found = new ArrayList<>(1);
+        long[] skipped = {0};
+        scan(from, to, descending, row -> skipped[0]++ < index || !found.add(row.suffix()));
+        return found.isEmpty() ? null : found.getFirst();
+    }
 
     /** Returns whether the head lists all rows, so that visiting all is cheap. */
     boolean isSmall();

@@ -15,6 +15,9 @@ record CountedRows(Rows rows, IntConsumer step) implements Rows {
     /** Deleting a range reads it without a report. Beyond so many rows, a scan reports the range first. */
     private static final int UNCOUNTED_MAX = 10_000;
 
+    /** Finding a rank takes about as long as reading a value of this size. */
+    private static final int RANK_BYTES = 32 << 10;
+
     private Visitor counting(Visitor visitor) {
         return row -> {
             step.accept(row.length());
@@ -30,6 +33,18 @@ record CountedRows(Rows rows, IntConsumer step) implements Rows {
     @Override
     public void forEach(Visitor visitor) {
         rows.forEach(counting(visitor));
+    }
+
+    @Override
+    public long count(byte[] from, byte[] to, long readsMax) {
+        step.accept(RANK_BYTES);
+        return rows.count(from, to, readsMax);
+    }
+
+    @Override
+    public byte @Nullable [] suffixAt(byte[] from, byte[] to, boolean descending, long index) {
+        step.accept(RANK_BYTES);
+        return rows.suffixAt(from, to, descending, index);
     }
 
     @Override

@@ -7,13 +7,14 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * A list: one row for each element, sorted by position. The head has the first and the last position, which are never
  * holes. So a push reads nothing, a pop reads one row, and neither passes the tombstones of earlier pops.
  *
- * <p>Removing an element in the middle leaves a hole. Without holes, an index is a position. With holes, a scan from
- * the nearer end finds it.
+ * <p>Removing an element in the middle leaves a hole. Without holes, an index is a position. With holes, the rows
+ * are counted from the nearer end.
  */
 public final class ElementList {
 
@@ -185,7 +186,7 @@ public final class ElementList {
         List<Long> positions = new ArrayList<>();
         scan(from, start, row -> {
             if (holds(row, element)) {
-                positions.add(positionOf(row));
+                positions.add(positionOf(row.suffix()));
             }
             return positions.size() < countMax;
         });
@@ -210,9 +211,10 @@ public final class ElementList {
 
     /** Returns the position of the element that follows so many others, from a position on. */
     private long positionAfter(End from, long start, long skipped) {
-        List<Long> found = new ArrayList<>(1);
-        scan(from, start, new Window(skipped, 1, row -> found.add(positionOf(row))));
-        return found.getFirst();
+        byte[] found = from == End.FIRST
+                ? rows.suffixAt(suffix(start), to(), false, skipped)
+                : rows.suffixAt(from(), suffix(start + 1), true, skipped);
+        return positionOf(Objects.requireNonNull(found, "an element of the list is missing"));
     }
 
     /** Visits the elements from a position on, away from one end. */
@@ -264,7 +266,7 @@ public final class ElementList {
                 .array();
     }
 
-    private static long positionOf(Row row) {
-        return ByteBuffer.wrap(row.suffix()).getLong(1) ^ Long.MIN_VALUE;
+    private static long positionOf(byte[] suffix) {
+        return ByteBuffer.wrap(suffix).getLong(1) ^ Long.MIN_VALUE;
     }
 }

@@ -7,6 +7,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The members of a sorted set in the order of their scores.
@@ -142,12 +144,41 @@ final class ScoreOrder {
     private byte[] suffixAt(End from, long rank) {
         if (rank > size() / 2) {
             return suffixAt(from.opposite(), size() - 1 - rank);
-        } else if (rank == 0) {
-            return end(from);
         }
-        List<byte[]> found = new ArrayList<>(1);
-        visit(span(Range.ALL), from, new Window(rank, 1, row -> found.add(row.suffix())));
-        return found.getFirst();
+        return rank == 0
+                ? end(from)
+                : Objects.requireNonNull(suffixAt(span(Range.ALL), from, rank), "a member of the set is missing");
+    }
+
+    /** Returns the suffix that follows so many others in a span without a filter, or null. */
+    private byte @Nullable [] suffixAt(Span span, End from, long skipped) {
+        Span within = clipped(span);
+        return isBelow(within.from(), within.to())
+                ? rows.suffixAt(within.from(), within.to(), from == End.LAST, skipped)
+                : null;
+    }
+
+    private Span clipped(Span span) {
+        byte[] lowest = end(End.FIRST);
+        byte[] beyond = ScoreKeys.successor(end(End.LAST));
+        return new Span(
+                isBelow(span.from(), lowest) ? lowest : span.from(),
+                isBelow(beyond, span.to()) ? beyond : span.to(),
+                span.filter());
+    }
+
+    /** Returns the part of a span that needs no filter, or null. A long border needs it for names that begin alike. */
+    private @Nullable Span unfiltered(Span span) {
+        Range.Lexical names = span.filter();
+        if (names == null) {
+            return span;
+        }
+        double score = ScoreKeys.score(end(End.FIRST));
+        byte[] from = Names.isLong(names.min().name())
+                ? ScoreKeys.successor(suffix(score, names.min(), End.LAST))
+                : span.from();
+        byte[] to = Names.isLong(names.max().name()) ? suffix(score, names.max(), End.FIRST) : span.to();
+        return score == ScoreKeys.score(end(End.LAST)) && isBelow(from, to) ? new Span(from, to, null) : null;
     }
 
     boolean isCoveredBy(Span span) {
@@ -158,14 +189,29 @@ final class ScoreOrder {
         if (isCoveredBy(span)) {
             return size();
         }
+        Span inner = unfiltered(span);
+        if (inner == null) {
+            return countEach(span);
+        }
+        return countEach(span.beside(End.FIRST, inner))
+                + count(clipped(inner), Long.MAX_VALUE)
+                + countEach(span.beside(End.LAST, inner));
+    }
+
+    private long countEach(Span span) {
         long[] count = {0};
         visit(span, End.FIRST, _ -> ++count[0] > 0);
         return count[0];
     }
 
+    /** See {@link Rows#count(byte[], byte[], long)}. */
+    private long count(Span span, long readsMax) {
+        return isBelow(span.from(), span.to()) ? rows.count(span.from(), span.to(), readsMax) : 0;
+    }
+
     /**
-     * Returns the number of members below a suffix that exists. The nearer end is unknown, so two scans take turns with
-     * growing steps, until one reaches the suffix. The scores of the ends suggest which one to prefer.
+     * Returns the number of members below a suffix that exists. Members that were never counted must be read, and the
+     * nearer end is unknown. So both sides take turns with growing steps. The scores suggest which one to prefer.
      */
     long rank(byte[] suffix) {
         byte[] lowest = end(End.FIRST);
@@ -174,47 +220,34 @@ final class ScoreOrder {
             return size() - 1;
         }
         double score = ScoreKeys.score(suffix);
-        double below = score - ScoreKeys.score(lowest);
-        double above = ScoreKeys.score(highest) - score;
-        Counter up = new Counter(End.FIRST, new Span(lowest, suffix, null));
-        Counter down = new Counter(End.LAST, new Span(ScoreKeys.successor(suffix), ScoreKeys.successor(highest), null));
-        Counter preferred = above < below ? down : up;
-        Counter other = above < below ? up : down;
+        boolean prefersAbove = ScoreKeys.score(highest) - score < score - ScoreKeys.score(lowest);
+        Span below = new Span(lowest, suffix, null);
+        Span above = new Span(ScoreKeys.successor(suffix), ScoreKeys.successor(highest), null);
         for (long step = RANK_STEP_ROWS; ; step *= 2) {
-            if (preferred.advance(RANK_PREFERENCE * step)) {
-                return preferred.rank();
-            } else if (other.advance(step)) {
-                return other.rank();
+            long count = count(prefersAbove ? above : below, RANK_PREFERENCE * step);
+            if (count >= 0) {
+                return prefersAbove ? size() - 1 - count : count;
+            }
+            count = count(prefersAbove ? below : above, step);
+            if (count >= 0) {
+                return prefersAbove ? count : size() - 1 - count;
             }
         }
     }
 
-    /** Counts the rows of a span in steps. */
-    private final class Counter {
-
-        private final End from;
-        private Span rest;
-        private long count;
-
-        Counter(End from, Span span) {
-            this.from = from;
-            this.rest = span;
+    /** Visits at least one and up to so many members of a span, beginning at one end, after skipping some. */
+    void visit(Span span, End from, long skipped, long countMax, Visitor visitor) {
+        Span inner = skipped == 0 ? null : unfiltered(span);
+        long left = inner == null ? 0 : skipped - countEach(span.beside(from, inner));
+        if (inner == null || left <= 0) {
+            visit(span, from, new Window(skipped, countMax, visitor));
+            return;
         }
-
-        /** Counts up to so many further rows, and returns whether fewer were left. */
-        boolean advance(long step) {
-            long goal = count + step;
-            visit(rest, from, row -> {
-                if (++count == goal) {
-                    rest = rest.behind(from, row.suffix());
-                }
-                return count < goal;
-            });
-            return count < goal;
-        }
-
-        long rank() {
-            return from == End.FIRST ? count : size() - 1 - count;
+        byte[] start = suffixAt(inner, from, left);
+        if (start != null) {
+            visit(span.startingAt(from, start), from, new Window(0, countMax, visitor));
+        } else if (span.filter() != null) {
+            visit(span.beside(from.opposite(), inner), from, new Window(left - count(inner), countMax, visitor));
         }
     }
 

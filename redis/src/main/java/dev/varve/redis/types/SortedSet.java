@@ -93,7 +93,6 @@ public final class SortedSet extends NamedCollection {
 
     private long remove(Span span, End from, long countMax) {
         long count = 0;
-
         while (count < countMax && size() > 0) {
             long wanted = Math.min(BATCH_ROWS, countMax - count);
             List<Removed> batch = new ArrayList<>();
@@ -144,7 +143,7 @@ public final class SortedSet extends NamedCollection {
     /** Visits up to so many members of a range, beginning at one end, after skipping some. */
     public void visit(Range range, End from, long skipped, long countMax, Visitor visitor) {
         if (countMax > 0 && skipped < size()) {
-            order.visit(order.span(range), from, new Window(skipped, countMax, visitor));
+            order.visit(order.span(range), from, skipped, countMax, visitor);
         }
     }
 

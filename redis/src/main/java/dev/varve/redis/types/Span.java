@@ -14,4 +14,14 @@ record Span(byte[] from, byte[] to, Range.@Nullable Lexical filter) {
     Span behind(End end, byte[] suffix) {
         return end == End.FIRST ? new Span(ScoreKeys.successor(suffix), to, filter) : new Span(from, suffix, filter);
     }
+
+    /** Returns what a scan from one end visits from a suffix on. */
+    Span startingAt(End end, byte[] suffix) {
+        return end == End.FIRST ? new Span(suffix, to, filter) : new Span(from, ScoreKeys.successor(suffix), filter);
+    }
+
+    /** Returns what lies between one end and a part of this span. */
+    Span beside(End end, Span part) {
+        return end == End.FIRST ? new Span(from, part.from, filter) : new Span(part.to, to, filter);
+    }
 }

@@ -71,8 +71,9 @@ class SortedSetTest {
         List<String> inRange =
                 ordered.stream().filter(member -> contains(range, member)).toList();
         assertThat(set.count(range)).isEqualTo(inRange.size());
-        assertThat(names(visitor -> set.visit(range, from, rank % 3, count, visitor)))
-                .isEqualTo(inRange.stream().skip(rank % 3).limit(count).toList());
+        int skipped = random.nextInt(inRange.size() + 2);
+        assertThat(names(visitor -> set.visit(range, from, skipped, count, visitor)))
+                .isEqualTo(inRange.stream().skip(skipped).limit(count).toList());
         assertThat(names(visitor -> set.visit(from, rank, count, visitor)))
                 .isEqualTo(ordered.subList(rank, rank + count));
         switch (random.nextInt(4)) {
@@ -111,15 +112,8 @@ class SortedSetTest {
     }
 
     @Test
-    void ranksAreCountedFromTheNearerEndEvenIfTheScoresSuggestTheOther() {
+    void aRangeByRankIsFoundFromTheNearerEnd() {
         fill(5000);
-        set.put(bytes("far"), null, 1e9);
-        for (int member : new int[] {3, 511, 512, 513, 2500, 4872, 4873, 4990}) {
-            rows.resetCounts();
-            assertThat(set.rank(bytes("" + member), member)).isEqualTo(member);
-            assertThat(rows.scannedRows).isLessThanOrEqualTo(512 + 10L * Math.min(member, 5000 - member));
-        }
-        rows.resetCounts();
         assertThat(names(visitor -> set.visit(End.FIRST, 4997, 2, visitor))).containsExactly("4997", "4998");
         assertThat(rows.scannedRows).isLessThan(10);
     }

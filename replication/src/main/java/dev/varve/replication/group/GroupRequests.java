@@ -10,6 +10,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.StoredState;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
@@ -69,6 +70,7 @@ public final class GroupRequests {
     private final ReadRounds leaseRounds;
     private final ReadRounds timeRounds;
     private final OverdueKeys overdue;
+    private final StoredCounts counts;
     private final LeaderSequencer decisions;
     private final CommandRouter router;
 
@@ -106,8 +108,9 @@ public final class GroupRequests {
         this.admission = admission;
         this.watch = watch;
         this.overdue = OverdueKeys.ofMember(store);
-        this.sequencer = new WriteSequencer(
-                new StoredState(store, users, overdue), GroupRequests::refuse, coldReads, SequencerLimits.defaults());
+        StoredState state = new StoredState(store, users, overdue);
+        this.counts = state.counts();
+        this.sequencer = new WriteSequencer(state, GroupRequests::refuse, coldReads, SequencerLimits.defaults());
         this.rounds = rounds(false);
         this.leaseRounds = rounds(true);
         this.decisions =
@@ -259,6 +262,11 @@ public final class GroupRequests {
     /** See {@link WriteSequencer#raiseLevelBy}. */
     public void raiseLevelBy(WriteSequencer.Raising way) {
         sequencer.raiseLevelBy(way);
+    }
+
+    /** Returns the counts for ranks, which readers share with the writes. */
+    public StoredCounts counts() {
+        return counts;
     }
 
     /** Returns what hides overdue keys from readers. */

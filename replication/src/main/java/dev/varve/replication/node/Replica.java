@@ -5,6 +5,7 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.Times;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -47,6 +48,9 @@ public interface Replica {
 
     /** Returns what hides overdue keys in the store. */
     OverdueKeys overdue();
+
+    /** Returns the counts for ranks in the store. */
+    StoredCounts counts();
 
     /**
      * Waits until the store says that the deadlines have passed which are due now by the leader's clock.

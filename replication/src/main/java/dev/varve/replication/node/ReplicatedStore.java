@@ -6,6 +6,7 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.GroupWaits;
@@ -373,6 +374,11 @@ final class ReplicatedStore implements Replica {
     @Override
     public OverdueKeys overdue() {
         return requests.overdue();
+    }
+
+    @Override
+    public StoredCounts counts() {
+        return requests.counts();
     }
 
     @Override

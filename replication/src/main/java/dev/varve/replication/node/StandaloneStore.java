@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
+import dev.varve.commands.collections.StoredCounts;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.LevelRaising;
 import dev.varve.replication.members.MemberChange;
@@ -115,6 +116,11 @@ public final class StandaloneStore implements ServedStore, Replica {
     @Override
     public OverdueKeys overdue() {
         return sequencer.overdue();
+    }
+
+    @Override
+    public StoredCounts counts() {
+        return sequencer.counts();
     }
 
     @Override
