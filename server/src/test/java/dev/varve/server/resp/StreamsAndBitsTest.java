@@ -118,7 +118,8 @@ class StreamsAndBitsTest {
         }
 
         assertThat(delivered).isEqualTo(entries);
-        assertThat(call("XREADGROUP GROUP g c STREAMS " + key + " 0")).contains("--max-batch-bytes");
+        Reply again = reply("XREADGROUP GROUP g c STREAMS " + key + " 0");
+        assertThat(again.elements().getFirst().elements().getLast().elements()).hasSize(entries);
         assertThat(call("XTRIM " + key + " MAXLEN 1")).isEqualTo(":" + (entries - 1));
         assertThat(call("XGROUP DELCONSUMER " + key + " g c")).isEqualTo(":" + entries);
         assertThat(call("XPENDING " + key + " g")).startsWith("*4 :0 ");
