@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *     answer
  * @param sender the user who sends it
  * @param users the rows of users that it changes, or null. Later commands are checked against them
- * @param observer learns what the command waits for, or null. It is not forwarded to another node
+ * @param observer learns what the command waits for, or null. It stays on this node if the command is forwarded
  */
 public record Command(
         List<Condition> conditions,
@@ -78,6 +78,16 @@ public record Command(
     /** Returns this command as one of another sender. */
     public Command by(Sender other) {
         return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, observer);
+    }
+
+    /** Returns this command as one of another sender, who observes it. */
+    public Command by(Sender other, WaitObserver waits) {
+        return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, waits);
+    }
+
+    /** Returns until when the command may wait; see {@link WaitObserver#deadlineNanos}. */
+    public long deadlineNanos(long firstNanos) {
+        return observer == null ? firstNanos : observer.deadlineNanos(firstNanos);
     }
 
     /** Changes users. Unless the rows are {@link UserRows}, any user may be among them. */

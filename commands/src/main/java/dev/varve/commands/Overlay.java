@@ -8,6 +8,7 @@ import dev.varve.storage.WriteBatch;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -127,6 +128,11 @@ final class Overlay {
     /** Returns how many commands wait. */
     int waiting() {
         return waiting.size();
+    }
+
+    /** Returns the commands that wait, in the order of their entry. */
+    Collection<PendingCommand> waitingCommands() {
+        return waiting;
     }
 
     /** Adds the effects of a write that was just proposed. */

@@ -58,7 +58,7 @@ final class PendingCommand implements WriteCallback {
     final Consumer<Outcome> callback;
     final long sizeBytes;
 
-    /** When the sender gives up, on the ticker of the store; or {@link WriteSequencer#NO_DEADLINE}. */
+    /** When the sender gives up at first, on the ticker of the store; or {@link WriteSequencer#NO_DEADLINE}. */
     private final long deadlineNanos;
 
     /** The ranges that this command may delete. They grow only between its runs. */
@@ -98,6 +98,10 @@ final class PendingCommand implements WriteCallback {
 
     /** The wait that the command's observer was told of; null if there is none. */
     private WaitObserver.@Nullable Wait observed;
+
+    /** Null until it is needed. */
+    @Nullable
+    Progress progress;
 
     /** How many runs were started. */
     int runs;
@@ -190,11 +194,17 @@ final class PendingCommand implements WriteCallback {
     /** Returns the failure of a command whose deadline has passed, or null. */
     @Nullable
     StoreException ifLate(StateReader state) {
-        return deadlineNanos == WriteSequencer.NO_DEADLINE || state.nanos() - deadlineNanos <= 0
+        return deadlineNanos == WriteSequencer.NO_DEADLINE || state.nanos() - command.deadlineNanos(deadlineNanos) <= 0
                 ? null
                 : new StoreException(
                         StoreException.Kind.OVERLOADED,
                         "the write has waited for other commands until its deadline; nothing was written");
+    }
+
+    /** Must first be called under the sequencer's lock. */
+    Progress progress() {
+        progress = progress == null ? new Progress() : progress;
+        return progress;
     }
 
     boolean hasOperations() {

@@ -79,7 +79,7 @@ final class PieceWriter implements Pieces {
         while (true) {
             prior.beforeDisk();
             StoreException failure = host.writePiece(command, batch);
-            prior.afterDisk();
+            prior.afterWait();
             if (failure == null) {
                 prior.wrotePiece();
                 return;

@@ -84,8 +84,8 @@ final class PriorState implements ReadCosts {
         /** Called when a slow run reads a key from disk, and whether that is its first one. */
         void readsDisk(PendingCommand command, boolean first);
 
-        /** Called now and then by a slow run that computes. */
-        void progressed();
+        /** Called now and then by a slow run that computes, reads or writes pieces; see {@link Progress}. */
+        void progressed(PendingCommand command, long nowNanos);
 
         /** Writes rows for a slow run, and waits for their commit. Returns why they were not written, or null. */
         @Nullable
@@ -586,12 +586,18 @@ final class PriorState implements ReadCosts {
 
     @Override
     public void afterDisk() {
+        host.progressed(command, afterWait());
+    }
+
+    /** Ends a wait that began with {@link #beforeDisk}, and that may have been in vain. Returns the time. */
+    long afterWait() {
         long now = state.nanos();
         diskNanos += now - diskSinceNanos;
         WaitObserver observer = command.command.observer();
         if (observer != null) {
             observer.readDisk(diskSinceNanos, now);
         }
+        return now;
     }
 
     /** Returns for how long the run has waited for the disk. */
@@ -614,13 +620,22 @@ final class PriorState implements ReadCosts {
         if (stepsLeft < 0) {
             needThread();
             stepsLeft = CLOCK_STEPS;
-            requireTime();
-            host.progressed();
+            progressed();
         }
     }
 
-    private void requireTime() {
-        long nanos = state.nanos() - Math.min(diskNanos - earlierDiskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
+    /** Reports progress, unless the run must end. */
+    private void progressed() {
+        if (!command.waiting) {
+            throw stop(Wait.TURN); // Its epoch has ended, and it has failed.
+        }
+        long now = state.nanos();
+        requireTime(now);
+        host.progressed(command, now);
+    }
+
+    private void requireTime(long nowNanos) {
+        long nanos = nowNanos - Math.min(diskNanos - earlierDiskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
         computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
         long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
         if (excessNanos > 0 && !command.command.has(operation -> operation.extraNanos() >= excessNanos)) {
@@ -656,8 +671,7 @@ final class PriorState implements ReadCosts {
             computesSinceNanos = null;
             earlierDiskNanos = diskNanos;
         }
-        requireTime();
-        host.progressed();
+        progressed();
     }
 
     /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */

@@ -96,6 +96,11 @@ final class ValueMemory {
         }
     }
 
+    /** Returns whether a command holds any of the memory. */
+    static boolean isHeldBy(PendingCommand command) {
+        return command.valueShare != null && command.valueShare.bytes > 0;
+    }
+
     /** Returns whether a command has had to wait for memory. */
     synchronized boolean hasWaited(PendingCommand command) {
         return Objects.requireNonNull(command.valueShare).waiter != null;

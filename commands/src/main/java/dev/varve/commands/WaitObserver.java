@@ -4,8 +4,8 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Learns what a command waits for before it is decided. A command that is decided at once causes no call. The methods
- * may be called by any thread, also under the sequencer's lock, so they must be quick.
+ * Learns what a command waits for before it is decided, and whether it advances. A command that is decided at once
+ * causes no call. The methods may be called by any thread, also under the sequencer's lock, so they must be quick.
  */
 public interface WaitObserver {
 
@@ -17,13 +17,28 @@ public interface WaitObserver {
         MEMORY
     }
 
-    void began(Wait wait);
+    default void began(Wait wait) {}
 
     /** Called once for each call of {@link #began}. */
-    void ended(Wait wait);
+    default void ended(Wait wait) {}
 
     /** The command has read something that was not in memory. The times are those of the store's ticker. */
-    void readDisk(long beginNanos, long endNanos);
+    default void readDisk(long beginNanos, long endNanos) {}
+
+    /**
+     * The command has advanced at this time, or the work for which it waits has. Called some times a second while long
+     * work goes on, also with a time that was told before.
+     */
+    default void advanced(long nanos) {}
+
+    /**
+     * Returns until when the command may wait. A sender that waits while the command advances returns a later time.
+     *
+     * @param firstNanos the deadline with which the command was submitted
+     */
+    default long deadlineNanos(long firstNanos) {
+        return firstNanos;
+    }
 
     /**
      * Returns the event loop of the sender, or null if it has none. The loop runs a task after the requests that it has

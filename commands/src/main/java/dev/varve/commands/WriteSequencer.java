@@ -126,6 +126,9 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private final UserBarrier users;
 
+    /** When {@link Progress} was last spread. */
+    private volatile long spreadNanos;
+
     /** Counts the accepted writes that have failed. A slow run may have read them, so it is dropped. */
     @GuardedBy("lock")
     private long failedWrites;
@@ -188,6 +191,7 @@ public final class WriteSequencer {
         this.users = new UserBarrier(state);
         this.expiry = new KeyExpiry(state, this);
         this.sweeper = new RowSweeper(state, this);
+        this.spreadNanos = state.nanos();
     }
 
     /**
@@ -205,7 +209,7 @@ public final class WriteSequencer {
      * Submits a command that fails, without a run, if it has waited beyond a deadline. So commands that nobody awaits
      * any more keep no thread busy.
      *
-     * @param deadlineNanos on the ticker of the store
+     * @param deadlineNanos on the ticker of the store. The command's {@link WaitObserver} may move it
      */
     public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         PendingCommand pending;
@@ -468,6 +472,7 @@ public final class WriteSequencer {
         if (prior.latestExpiredMicros > expiryTimeMicros && pinningRun != null) {
             waiting.enqueue(pending);
             blockedByPin.add(pending);
+            pending.progress().state = Progress.State.AWAITS_PIN;
             String user = pending.tenant().user();
             if (!user.equals(pinningRun.pending.tenant().user()) && !user.equals(Tenant.SYSTEM.user())) {
                 pinBlocksOthers = true;
@@ -494,6 +499,7 @@ public final class WriteSequencer {
         if (prior.wantedRange != null) {
             pending.use(prior.wantedRange);
         }
+        pending.progress().state = wait == PriorState.Wait.MEMORY ? Progress.State.AWAITS_MEMORY : Progress.State.OTHER;
         switch (wait) {
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
@@ -690,6 +696,7 @@ public final class WriteSequencer {
         Run run = newRun(pending, true);
         users.started(run);
         pending.waitsFor(null);
+        pending.progress().state = Progress.State.AWAITS_THREAD;
         if (endedRun != null && nextRun == null && endedRun.passesThreadTo(run)) {
             nextRun = run;
         } else {
@@ -726,8 +733,24 @@ public final class WriteSequencer {
                 if (run.pending.expiredDuringRun) {
                     pinExpiryTime(run);
                 }
+                advance(run.pending, state.nanos());
                 run.run();
+                advance(run.pending, state.nanos()); // The commit gets the full time.
             }
+        }
+    }
+
+    /** Notes the progress of a slow run, and spreads that of all runs if it is time to. */
+    private void advance(PendingCommand running, long nowNanos) {
+        if (running.progress().advance(nowNanos) || nowNanos - spreadNanos >= Progress.SPREAD_NANOS) {
+            spreadNanos = nowNanos;
+            lock.lock();
+            try {
+                Progress.spread(overlay.waitingCommands());
+            } finally {
+                lock.unlock();
+            }
+            settleWhatIsLeft();
         }
     }
 
@@ -762,6 +785,7 @@ public final class WriteSequencer {
         try {
             settle();
             users.finished(run);
+            run.pending.progress().state = Progress.State.OTHER;
             endedRun = run;
             if (run == pinningRun) {
                 unpinExpiryTime();
@@ -841,11 +865,12 @@ public final class WriteSequencer {
         }
 
         @Override
-        public void progressed() {
+        public void progressed(PendingCommand command, long nowNanos) {
+            advance(command, nowNanos);
             if (pinBlocksOthers) {
                 lock.lock();
                 try {
-                    if (state.nanos() - pinnedSinceNanos > PIN_NANOS) {
+                    if (nowNanos - pinnedSinceNanos > PIN_NANOS) {
                         unpinExpiryTime();
                     }
                 } finally {

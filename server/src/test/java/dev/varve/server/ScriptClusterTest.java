@@ -6,6 +6,7 @@ import dev.varve.server.resp.RedisSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -92,6 +93,35 @@ class ScriptClusterTest {
                     assertThat(reply.get()).startsWith("-ERR Script killed by user");
                 }
                 assertThat(reader.call("HLEN", "app/h")).isEqualTo(":2");
+            }
+        }
+    }
+
+    @Test
+    void longScriptsAreAwaitedOnEveryNodeAndTakeEffectOnceUnderTheNextLeader() throws Exception {
+        // The clock of a script stands still, so a run that starts early never ends.
+        String script = "if redis.call('time')[1] < ARGV[1] then while true do end end return redis.call('incr', 'n')";
+        ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
+        try (HttpCluster cluster = new HttpCluster(directory, options -> options.resp(free))) {
+            cluster.startAll();
+            String leader = cluster.leader("a");
+            String follower = leader.equals("a") ? "b" : "a";
+            try (RedisSocket here = new RedisSocket(cluster.resp(leader));
+                    RedisSocket forwarded = new RedisSocket(cluster.resp(follower));
+                    RedisSocket other = new RedisSocket(cluster.resp(follower))) {
+                assertThat(settled(other, "HSET", "raises the level", "f", "v")).startsWith(":");
+                long end = Instant.now().getEpochSecond() + 5;
+                List<List<String>> call = List.of(List.of("EVAL", script, "1", "n", Long.toString(end)));
+                forwarded.sendAll(call);
+                here.sendAll(call);
+                HttpCluster.until("the scripts have waited", () -> Instant.now().getEpochSecond() > end);
+                assertThat(other.call("INCR", "free")).isEqualTo(":1");
+
+                assertThat(cluster.status(leader, "POST /v1/cluster/transfer-leadership", null, ""))
+                        .isLessThan(300);
+
+                assertThat(List.of(here.reply(), forwarded.reply())).containsExactlyInAnyOrder(":1", ":2");
+                assertThat(other.call("GET", "n")).isEqualTo("$1 2");
             }
         }
     }

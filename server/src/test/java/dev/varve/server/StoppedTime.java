@@ -12,8 +12,13 @@ public final class StoppedTime implements Ticker {
 
     /** Starts a server whose keys expire by this clock. */
     public VarveServer start(ServerOptions options) {
+        return start(options, this);
+    }
+
+    /** Starts a server with any clock. */
+    public static VarveServer start(ServerOptions options, Ticker clock) {
         Environment system = Environment.system();
-        return VarveServer.start(options, new Environment(system.files(), this, system.wallClock(), system.random()));
+        return VarveServer.start(options, new Environment(system.files(), clock, system.wallClock(), system.random()));
     }
 
     public void advance(Duration time) {

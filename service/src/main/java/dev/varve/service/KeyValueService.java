@@ -84,6 +84,15 @@ public final class KeyValueService {
 
     // ---- Writes ----
 
+    /** Returns a number that changes while this node logs or applies a large write, for which all others wait. */
+    public long largeWriteSteps() {
+        try {
+            return served.replica().store().state().partSteps();
+        } catch (StoreException e) { // The store is being replaced.
+            return 0;
+        }
+    }
+
     /**
      * Makes changes, on whatever node leads. Writes of one thread with a common key take effect in the order of the
      * calls, as long as the leader stays. The caller needs the rights of {@link CommandRights}.

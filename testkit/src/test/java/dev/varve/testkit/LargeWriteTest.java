@@ -108,10 +108,12 @@ class LargeWriteTest {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
             write(store, small("k1"));
             assertThat(store.state().clusterLevel()).isZero();
+            assertThat(store.state().partSteps()).isZero();
             assertThat(write(store, large(1))).isEqualTo(2);
             assertThat(write(store, small("z"))).isEqualTo(3);
 
             Log log = store.state().log();
+            assertThat(store.state().partSteps()).as("two for each part").isEqualTo(2 * (log.lastIndex() - 4));
             assertThat(log.lastIndex()).isGreaterThan(10);
             for (long index = 1; index <= log.lastIndex(); index++) {
                 assertThat(Objects.requireNonNull(log.entry(index)).payload().limit())

@@ -2,6 +2,7 @@ package dev.varve.commands.operations;
 
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Collection;
+import java.util.List;
 
 /**
  * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own, and
@@ -41,6 +42,15 @@ public interface EncodedOperation extends Operation {
     /** Returns whether a command whose outcome is in doubt is repeated beyond its deadline, since its client waits. */
     default boolean isRepeatedUntilKnown() {
         return false;
+    }
+
+    /** Returns the longest {@link #extraNanos} of some operations, which they share. */
+    static long extraNanosOf(List<Operation> operations) {
+        long nanos = 0;
+        for (int i = 0; i < operations.size(); i++) {
+            nanos = Math.max(nanos, operations.get(i) instanceof EncodedOperation encoded ? encoded.extraNanos() : 0);
+        }
+        return nanos;
     }
 
     /** Returns how much longer than other writes the operation may take. */

@@ -4,9 +4,11 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
+import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -23,6 +25,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -37,8 +41,11 @@ import org.jspecify.annotations.Nullable;
  * unknown.
  *
  * <p>The commands of a tenant keep their order. Tenants share the places for forwarding, so one that has many commands
- * does not hold up the others. While a slow script holds up the
- * forwarded commands, commands on other keys may {@linkplain Overtaking overtake}, as they do on the leader.
+ * does not hold up the others. While long work holds up the forwarded commands, commands on other keys may
+ * {@linkplain Overtaking overtake}, as they do on the leader.
+ *
+ * <p>The router asks the leader whether the commands advance that have had no answer for a while, and tells their
+ * {@link WaitObserver}s. These may move the deadlines, which the next question brings to the leader.
  *
  * <p>Thread-safe.
  */
@@ -73,6 +80,12 @@ public final class CommandRouter {
 
     /** How long each of those repetitions waits for its answer. */
     private static final long REPETITION_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** The leader is asked about a command that has had no answer for so long, and then again after each such pause. */
+    private static final long PROGRESS_MILLIS = 100;
+
+    /** A forwarded command counts as long for this time after it has advanced. */
+    private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private final Ways ways;
     private final Ticker ticker;
@@ -111,12 +124,16 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private final List<Routed> inSparePlaces = new ArrayList<>();
 
-    /** Null unless a slow script holds up the forwarded commands. */
+    /** Null unless long work holds up the forwarded commands. */
     @GuardedBy("lock")
     private @Nullable Overtaking overtaking;
 
     @GuardedBy("lock")
     private boolean retryDue;
+
+    /** True from when a question about progress is scheduled until it has ended. */
+    @GuardedBy("lock")
+    private boolean asking;
 
     /** True while a thread routes. Only one thread does so at a time, which keeps the order. */
     @GuardedBy("lock")
@@ -153,6 +170,16 @@ public final class CommandRouter {
         /** Forwards the command to the leader. If this throws, nothing was sent. */
         void forward(String leader, Command command, int timeoutMillis, Arrival arrival);
 
+        /** Returns whether a node is new enough for {@link #askForProgress}. */
+        boolean reportsProgress(String leader);
+
+        /**
+         * Asks the leader about forwarded commands.
+         *
+         * @param answer is called once, also without an answer; see {@link ProgressCodec#decodeAnswer}
+         */
+        void askForProgress(String leader, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer);
+
         /** Runs a task after a delay. */
         void later(Runnable task, long millis);
     }
@@ -167,6 +194,9 @@ public final class CommandRouter {
          * @param unsent true if the leader certainly did not accept the command
          */
         void lost(boolean unsent, String why);
+
+        /** Returns whether the command has advanced lately, so that its call must not time out. */
+        boolean advances();
     }
 
     /** A command from its submission to its answer. */
@@ -187,6 +217,10 @@ public final class CommandRouter {
         private long arrival;
 
         private long forwardedNanos;
+
+        /** Until when the command counts as long. Guarded by the lock. */
+        private long longUntilNanos;
+
         private ForwardingSlots.@Nullable Slot slot;
 
         /** Its wait for places; null if it has had them at once. */
@@ -208,6 +242,50 @@ public final class CommandRouter {
 
         long places() {
             return Math.clamp(Math.ceilDiv(sizeBytes, placeBytes), 1, FORWARDED_MAX);
+        }
+
+        /** Returns the time until the deadline, which the sender may have moved. */
+        long leftNanos(long now) {
+            return command.deadlineNanos(deadlineNanos) - now;
+        }
+
+        /** Returns how long the command may wait on the leader. */
+        int timeoutMillis(long now) {
+            long nanos = leftNanos(now);
+            if (command.has(EncodedOperation::isRepeatedUntilKnown)) {
+                nanos = Math.min(nanos, REPETITION_NANOS);
+            }
+            long scriptNanos = scriptNanos();
+            if (scriptNanos > 0 && !ways.reportsProgress(String.valueOf(target))) {
+                nanos += scriptNanos;
+            }
+            return Math.clamp(TimeUnit.NANOSECONDS.toMillis(nanos), 1, Integer.MAX_VALUE);
+        }
+
+        long scriptNanos() {
+            return EncodedOperation.extraNanosOf(command.operations());
+        }
+
+        boolean isLong(long now) {
+            return longUntilNanos - now > 0;
+        }
+
+        void advanced(long nanos) {
+            longUntilNanos = nanos + LONG_NANOS;
+            WaitObserver observer = command.observer();
+            if (observer != null) {
+                observer.advanced(nanos);
+            }
+        }
+
+        @Override
+        public boolean advances() {
+            lock.lock();
+            try {
+                return isLong(ticker.nanos());
+            } finally {
+                lock.unlock();
+            }
         }
 
         long roomBytes() {
@@ -354,21 +432,32 @@ public final class CommandRouter {
         } finally {
             lock.unlock();
         }
+        String leader = ways.leader();
+        long now = ticker.nanos();
+        giveUp(routed -> routed.isLong(now) && !Objects.equals(leader, routed.target)); // Their work starts again.
         route();
     }
 
     /** Gives up commands that were forwarded to a former leader. Their answers would come too late, if at all. */
     public void giveUpForwardedTo(String leaderBefore) {
-        List<Routed> lost = new ArrayList<>();
+        giveUp(routed -> leaderBefore.equals(routed.target));
+    }
+
+    private void giveUp(Predicate<Routed> which) {
+        List<Routed> lost;
         lock.lock();
         try {
-            Stream.concat(forwarded.stream(), inSparePlaces.stream())
-                    .filter(routed -> leaderBefore.equals(routed.target))
-                    .forEach(lost::add);
+            lost = unanswered().filter(which).toList();
         } finally {
             lock.unlock();
         }
-        lost.forEach(routed -> routed.lost(false, "node '" + leaderBefore + "' is no longer the leader"));
+        lost.forEach(routed -> routed.lost(false, "node '" + routed.target + "' is no longer the leader"));
+    }
+
+    /** Returns the commands that other nodes have. */
+    @GuardedBy("lock")
+    private Stream<Routed> unanswered() {
+        return Stream.concat(forwarded.stream(), inSparePlaces.stream());
     }
 
     /** Fails all waiting commands and every later one. */
@@ -417,7 +506,7 @@ public final class CommandRouter {
      * it says nothing about the leader.
      */
     private boolean isRefusal(Routed routed) {
-        return routed.deadlineNanos - ticker.nanos() > 0
+        return routed.leftNanos(ticker.nanos()) > 0
                 && (ways.leadsHere() ? routed.target == null : Objects.equals(routed.target, ways.leader()));
     }
 
@@ -446,18 +535,20 @@ public final class CommandRouter {
         route();
     }
 
-    /** Begins a pass if commands wait for a place, and a forwarded script has had no answer for a while. */
+    /** Begins a pass if commands wait for a place, and a forwarded command is long or is a slow script. */
     @GuardedBy("lock")
     private @Nullable Overtaking newOvertaking() {
-        long slowSince = ticker.nanos() - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
-        if (waiting.isEmpty()
-                || forwarded.stream()
-                        .noneMatch(routed ->
-                                slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command))) {
+        long now = ticker.nanos();
+        long slowSince = now - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
+        Predicate<Routed> isSlow = routed ->
+                routed.isLong(now) || (slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command));
+        if (waiting.isEmpty() || forwarded.stream().noneMatch(isSlow)) {
             return null;
         }
         Overtaking pass = new Overtaking();
         forwarded.forEach(routed -> pass.holdKeysOf(routed.command));
+        // Commands behind these would keep their spare places just as long.
+        inSparePlaces.stream().filter(isSlow).forEach(routed -> pass.holdKeysOf(routed.command));
         return pass;
     }
 
@@ -529,7 +620,7 @@ public final class CommandRouter {
             }
             Routed next = entry.getValue();
             pass.position = next.arrival;
-            if (pass.allows(next.command, next.sizeBytes, inSparePlaces.size()) && hasName(next, false)) {
+            if (fitsSparePlace(next) && pass.allows(next.command, inSparePlaces.size()) && hasName(next, false)) {
                 dequeue(next, false);
                 inSparePlaces.add(next);
                 send(leader, next);
@@ -537,6 +628,12 @@ public final class CommandRouter {
                 pass.holdKeysOf(next.command);
             }
         }
+    }
+
+    @GuardedBy("lock")
+    private boolean fitsSparePlace(Routed next) {
+        return next.sizeBytes <= Overtaking.SMALL_BYTES_MAX
+                || inSparePlaces.stream().allMatch(routed -> routed.sizeBytes <= Overtaking.SMALL_BYTES_MAX);
     }
 
     /** Commands that have come back may have more places than there are. */
@@ -579,13 +676,9 @@ public final class CommandRouter {
     private void send(@Nullable String leader, Routed next) {
         next.target = leader;
         next.forwardedNanos = ticker.nanos();
-        long leftNanos = next.deadlineNanos - next.forwardedNanos;
-        if (next.command.has(EncodedOperation::isRepeatedUntilKnown)) {
-            leftNanos = Math.min(leftNanos, REPETITION_NANOS);
-        }
-        long leftMillis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(leftNanos));
+        next.longUntilNanos = next.forwardedNanos;
         try {
-            ways.forward(String.valueOf(leader), next.command, (int) Math.min(leftMillis, Integer.MAX_VALUE), next);
+            ways.forward(String.valueOf(leader), next.command, next.timeoutMillis(next.forwardedNanos), next);
         } catch (RuntimeException | Error e) { // As in route(). Its callback must not run under the lock.
             StoreException failure = e instanceof StoreException known
                     ? known
@@ -596,6 +689,65 @@ public final class CommandRouter {
             ways.later(() -> next.answered(new Outcome.Failed(failure)), 0);
         }
         parked.decrementAndGet();
+        askLater();
+    }
+
+    @GuardedBy("lock")
+    private void askLater() {
+        if (!asking) {
+            asking = true;
+            ways.later(this::askForProgress, PROGRESS_MILLIS);
+        }
+    }
+
+    private void askForProgress() {
+        String leader = ways.leader();
+        long now = ticker.nanos();
+        long sentBy = now - TimeUnit.MILLISECONDS.toNanos(PROGRESS_MILLIS);
+        List<Routed> slow;
+        List<ProgressCodec.Awaited> question = new ArrayList<>();
+        lock.lock();
+        try {
+            slow = unanswered()
+                    .filter(routed -> sentBy - routed.forwardedNanos >= 0 && Objects.equals(leader, routed.target))
+                    .toList();
+            for (Routed routed : slow) {
+                RequestId id = Objects.requireNonNull(routed.command.request());
+                question.add(new ProgressCodec.Awaited(ProgressCodec.name(id), routed.timeoutMillis(now)));
+            }
+        } finally {
+            lock.unlock();
+        }
+        if (leader != null && !slow.isEmpty() && ways.reportsProgress(leader)) {
+            ways.askForProgress(leader, question, ageMillis -> progressed(slow, ageMillis, now));
+        } else { // A script on an older leader may be running until its time limit.
+            IntStream ageMillis = slow.stream()
+                    .mapToInt(routed -> now - routed.forwardedNanos < routed.scriptNanos() ? 0 : ProgressCodec.NEVER);
+            progressed(slow, ageMillis.toArray(), now);
+        }
+    }
+
+    /** Tells the observers. A command that waits for a place advances as half of the slow commands do. */
+    private void progressed(List<Routed> slow, int[] ageMillis, long askedNanos) {
+        int[] sorted = IntStream.of(ageMillis).sorted().toArray();
+        int median = sorted.length == 0 ? ProgressCodec.NEVER : sorted[sorted.length / 2];
+        lock.lock();
+        try {
+            for (int i = 0; i < ageMillis.length; i++) {
+                if (ageMillis[i] != ProgressCodec.NEVER) {
+                    slow.get(i).advanced(askedNanos - TimeUnit.MILLISECONDS.toNanos(ageMillis[i]));
+                }
+            }
+            if (median != ProgressCodec.NEVER) {
+                waiting.values().forEach(routed -> routed.advanced(askedNanos - TimeUnit.MILLISECONDS.toNanos(median)));
+            }
+            asking = false;
+            if (!forwarded.isEmpty() || !inSparePlaces.isEmpty()) {
+                askLater();
+            }
+        } finally {
+            lock.unlock();
+        }
     }
 
     private void failExpired() {
@@ -604,7 +756,7 @@ public final class CommandRouter {
         lock.lock();
         try {
             for (Routed routed : waiting.values()) {
-                if (now - (routed.deadlineNanos - MARGIN_NANOS) >= 0) {
+                if (routed.leftNanos(now) <= MARGIN_NANOS) {
                     late.add(routed);
                 }
             }

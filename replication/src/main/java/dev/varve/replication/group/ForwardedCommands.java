@@ -3,12 +3,21 @@ package dev.varve.replication.group;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.commands.RequestId;
+import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.messages.CommandCodec;
+import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides the commands that other nodes forward to this one, which leads. They are never forwarded again; the other
@@ -16,7 +25,10 @@ import java.util.function.LongSupplier;
  *
  * <p>The sequencer checks secrets and rights of their senders against the users that this node knows. The other node
  * may know newer ones. Its commands then wait until this node has applied the same revision. All commands behind them
- * wait as well, which keeps the order. Thread-safe.
+ * wait as well, which keeps the order.
+ *
+ * <p>The other node asks whether its commands advance, and gives those that do a new deadline. So a command whose
+ * client has left, or whose node has died, does not start late. Thread-safe.
  */
 public final class ForwardedCommands {
 
@@ -31,13 +43,59 @@ public final class ForwardedCommands {
     private final EncodedOperation.Decoder decoder;
 
     @GuardedBy("this")
-    private final Deque<Early> waiting = new ArrayDeque<>();
+    private final Deque<Received> waiting = new ArrayDeque<>();
 
     /** The pauses for which the first command has waited. */
     @GuardedBy("this")
     private int pauses;
 
-    private record Early(Command command, long deadlineNanos, CallHandler.Reply reply) {}
+    /** The unanswered commands that have advanced, by their names. Of two copies of a command it has the later one. */
+    private final Map<String, Received> advancing = new ConcurrentHashMap<>();
+
+    /** A command from its arrival to its answer. */
+    private final class Received implements Consumer<Outcome>, WaitObserver {
+
+        private final Command command;
+        private final CallHandler.Reply reply;
+        private final long firstDeadlineNanos;
+        private volatile long prolongedNanos;
+        private volatile long advancedNanos;
+
+        /** Null unless it has advanced. */
+        private volatile @Nullable String name;
+
+        Received(Command command, long deadlineNanos, CallHandler.Reply reply) {
+            this.command = command;
+            this.firstDeadlineNanos = deadlineNanos;
+            this.reply = reply;
+        }
+
+        /** The sequencer calls this under its lock, and only before it has decided the command. */
+        @Override
+        public void advanced(long nanos) {
+            advancedNanos = nanos;
+            RequestId id = command.request();
+            if (name == null && id != null) {
+                String known = ProgressCodec.name(id);
+                name = known;
+                advancing.put(known, this);
+            }
+        }
+
+        @Override
+        public long deadlineNanos(long firstNanos) {
+            return firstNanos + prolongedNanos;
+        }
+
+        @Override
+        public void accept(Outcome outcome) {
+            String known = name;
+            if (known != null) {
+                advancing.remove(known, this);
+            }
+            reply.answer(CommandCodec.encode(outcome, command));
+        }
+    }
 
     /** @param applied returns the last revision that this node has applied */
     public ForwardedCommands(
@@ -51,18 +109,37 @@ public final class ForwardedCommands {
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
         CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
-        Command command = forwarded.command();
-        long deadlineNanos = decisions.deadlineIn(forwarded.timeoutMillis());
+        long deadlineNanos = decisions.nanos() + TimeUnit.MILLISECONDS.toNanos(forwarded.timeoutMillis());
+        Received received = new Received(forwarded.command(), deadlineNanos, reply);
         synchronized (this) {
-            if (!waiting.isEmpty() || isEarly(command)) {
-                waiting.add(new Early(command, deadlineNanos, reply));
+            if (!waiting.isEmpty() || isEarly(received.command)) {
+                waiting.add(received);
                 if (waiting.size() == 1) {
                     delay.run(this::retry, PAUSE_MILLIS);
                 }
                 return;
             }
         }
-        decide(command, deadlineNanos, reply);
+        decide(received);
+    }
+
+    /** Handles the message {@link dev.varve.replication.messages.MessageIds#PROGRESS}. */
+    public void askedForProgress(String from, byte[] body, CallHandler.Reply reply) {
+        List<ProgressCodec.Awaited> awaited = ProgressCodec.decodeQuestion(body);
+        long now = decisions.nanos();
+        int[] ageMillis = new int[awaited.size()];
+        for (int i = 0; i < ageMillis.length; i++) {
+            Received received = advancing.get(awaited.get(i).name());
+            if (received == null) {
+                ageMillis[i] = ProgressCodec.NEVER;
+            } else {
+                long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(awaited.get(i).timeoutMillis());
+                received.prolongedNanos = now + timeoutNanos - received.firstDeadlineNanos;
+                long age = TimeUnit.NANOSECONDS.toMillis(now - received.advancedNanos);
+                ageMillis[i] = Math.clamp(age, 0, ProgressCodec.NEVER);
+            }
+        }
+        reply.answer(ProgressCodec.encodeAnswer(ageMillis));
     }
 
     private boolean isEarly(Command command) {
@@ -71,7 +148,7 @@ public final class ForwardedCommands {
 
     private void retry() {
         while (true) {
-            Early next;
+            Received next;
             synchronized (this) {
                 next = waiting.peek();
                 if (next == null) {
@@ -84,9 +161,9 @@ public final class ForwardedCommands {
                 }
             }
             if (isEarly(next.command)) {
-                next.reply.answer(CommandCodec.encode(new Outcome.Failed(LeaderSequencer.notLeading())));
+                next.accept(new Outcome.Failed(LeaderSequencer.notLeading()));
             } else {
-                decide(next.command, next.deadlineNanos, next.reply);
+                decide(next);
             }
             synchronized (this) { // Removed only now, so that no other command overtakes it.
                 waiting.remove();
@@ -95,10 +172,8 @@ public final class ForwardedCommands {
         }
     }
 
-    private void decide(Command command, long deadlineNanos, CallHandler.Reply reply) {
-        decisions.decide(
-                command.by(command.sender().unchecked()),
-                deadlineNanos,
-                outcome -> reply.answer(CommandCodec.encode(outcome, command)));
+    private void decide(Received received) {
+        Command command = received.command;
+        decisions.decide(command.by(command.sender().unchecked(), received), received.firstDeadlineNanos, received);
     }
 }

@@ -16,6 +16,7 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.CallCallback;
@@ -29,9 +30,11 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.io.Environment;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,12 +60,16 @@ public final class GroupRequests {
      */
     private static final int FORWARD_MILLIS_MIN = 10_000;
 
+    /** An answer about progress is awaited so long. Only then is the leader, or the next one, asked again. */
+    private static final int PROGRESS_MILLIS_MAX = 1000;
+
     private final Store store;
     private final ReplicaNode replica;
     private final RaftTransport transport;
     private final Environment environment;
     private final long answerMillis;
     private final Supplier<@Nullable String> leader;
+    private final Function<String, OptionalInt> newestMessage;
     private final RaftProposer.Admission admission;
     private final RaftProposer.Watch watch;
     private final WriteSequencer sequencer;
@@ -82,6 +89,7 @@ public final class GroupRequests {
      *
      * @param electionMillis the time that a follower waits for its leader
      * @param leader returns the leader's name, or null if it is unknown
+     * @param newestMessage returns the highest number of a message that a node answers, if it has told that
      * @param admission decides whether there is space for a write
      * @param watch observes how long entries take
      * @param users the users of the store, whose rights the leader checks
@@ -94,6 +102,7 @@ public final class GroupRequests {
             Environment environment,
             int electionMillis,
             Supplier<@Nullable String> leader,
+            Function<String, OptionalInt> newestMessage,
             RaftProposer.Admission admission,
             RaftProposer.Watch watch,
             Users users,
@@ -105,6 +114,7 @@ public final class GroupRequests {
         this.environment = environment;
         this.answerMillis = 2L * electionMillis;
         this.leader = leader;
+        this.newestMessage = newestMessage;
         this.admission = admission;
         this.watch = watch;
         this.overdue = OverdueKeys.ofMember(store);
@@ -124,9 +134,9 @@ public final class GroupRequests {
         sequencer.sweeper().start();
         transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
         transport.handle(MessageIds.TIME, time::asked);
-        transport.handle(
-                MessageIds.FORWARD,
-                new ForwardedCommands(decisions, store::revision, transport::schedule, decoder)::asked);
+        ForwardedCommands forwarded = new ForwardedCommands(decisions, store::revision, transport::schedule, decoder);
+        transport.handle(MessageIds.FORWARD, forwarded::asked);
+        transport.handle(MessageIds.PROGRESS, forwarded::askedForProgress);
     }
 
     private static PreparedWrite refuse(
@@ -196,7 +206,33 @@ public final class GroupRequests {
                         public void failed(boolean unsent, String why) {
                             arrival.lost(unsent, why);
                         }
+
+                        @Override
+                        public boolean isStillAwaited() {
+                            return arrival.advances();
+                        }
                     });
+        }
+
+        @Override
+        public boolean reportsProgress(String node) {
+            return newestMessage.apply(node).orElse(0) >= MessageIds.PROGRESS;
+        }
+
+        @Override
+        public void askForProgress(String to, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer) {
+            byte[] question = ProgressCodec.encodeQuestion(commands);
+            transport.call(to, MessageIds.PROGRESS, question, PROGRESS_MILLIS_MAX, new CallCallback() {
+                @Override
+                public void answered(byte[] body) {
+                    answer.accept(ProgressCodec.decodeAnswer(body, commands.size()));
+                }
+
+                @Override
+                public void failed(boolean unsent, String why) {
+                    answered(new byte[0]);
+                }
+            });
         }
 
         @Override

@@ -9,7 +9,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
@@ -140,9 +139,9 @@ public final class LeaderSequencer {
         });
     }
 
-    /** Returns the deadline of a command that may wait so long from now. */
-    long deadlineIn(int millis) {
-        return ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(millis);
+    /** Returns the time on the ticker of the deadlines. */
+    long nanos() {
+        return ticker.nanos();
     }
 
     /** Returns the failure for a write on a node that does not lead. */

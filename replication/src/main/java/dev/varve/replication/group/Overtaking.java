@@ -5,17 +5,17 @@ import java.util.Arrays;
 import java.util.BitSet;
 
 /**
- * One pass of the {@link CommandRouter} over its waiting commands, while a slow script and the commands behind it take
- * all places for forwarding. It finds the commands that may take a spare place: those that share no key with a command
- * that they would overtake. Not thread-safe.
+ * One pass of the {@link CommandRouter} over its waiting commands, while a long command and the commands behind it
+ * take all places for forwarding. It finds the commands that may take a spare place: those that share no key with a
+ * command that they would overtake. Not thread-safe.
  */
 final class Overtaking {
 
     /** The number of spare places. Scripts may be slow themselves, so they get only the first half. */
     static final int PLACES = 256;
 
-    /** Bounds the bytes in the spare places. */
-    private static final int COMMAND_BYTES_MAX = 16 << 10;
+    /** Only one larger command at a time gets a spare place, which bounds the bytes there. */
+    static final int SMALL_BYTES_MAX = 16 << 10;
 
     /** Bounds the time of a pass. */
     private static final int KEYS_MAX = 1 << 17;
@@ -54,9 +54,8 @@ final class Overtaking {
     }
 
     /** @param takenPlaces how many spare places are in use */
-    boolean allows(Command command, long sizeBytes, int takenPlaces) {
-        return sizeBytes <= COMMAND_BYTES_MAX
-                && (takenPlaces < PLACES / 2 || !hasScript(command))
+    boolean allows(Command command, int takenPlaces) {
+        return (takenPlaces < PLACES / 2 || !hasScript(command))
                 && !reachesBeyondKeys(command)
                 && command.keys().stream().noneMatch(key -> heldKeys.get(hash(key)));
     }

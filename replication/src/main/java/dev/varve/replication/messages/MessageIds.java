@@ -52,8 +52,11 @@ public final class MessageIds {
     /** Asks a node about its clients. */
     public static final int QUESTION = 87;
 
+    /** Asks the leader whether forwarded commands advance. */
+    public static final int PROGRESS = 88;
+
     /** The highest of these numbers, which a node reports in its status. */
-    public static final int NEWEST = QUESTION;
+    public static final int NEWEST = PROGRESS;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -153,6 +153,7 @@ final class ReplicatedStore implements Replica {
                 environment,
                 options.electionMillis(),
                 members::leader,
+                members.statuses()::newestMessage,
                 members.space(),
                 catchUpRate,
                 known,

@@ -22,6 +22,18 @@ record Call(long number, ByteBuf frame, long deadlineNanos, InvokeCallback callb
 
     private static final Logger logger = LoggerFactory.getLogger(Call.class);
 
+    /** A callback that can prolong its call. */
+    interface Patient extends InvokeCallback {
+
+        /** See {@link CallCallback#isStillAwaited}. */
+        boolean isStillAwaited();
+    }
+
+    /** Returns whether the call has timed out. */
+    boolean isLate(long nowNanos) {
+        return nowNanos - deadlineNanos >= 0 && !(callback instanceof Patient patient && patient.isStillAwaited());
+    }
+
     /** Returns this call without its request, which can be large, and is sent only once. */
     Call sent() {
         return new Call(number, Unpooled.EMPTY_BUFFER, deadlineNanos, callback, fallback);

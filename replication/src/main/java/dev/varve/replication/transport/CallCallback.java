@@ -14,4 +14,9 @@ public interface CallCallback {
      * @param why the reason in words
      */
     void failed(boolean unsent, String why);
+
+    /** Returns whether the call goes on although its time has passed. Asked on the event loop, again and again. */
+    default boolean isStillAwaited() {
+        return false;
+    }
 }

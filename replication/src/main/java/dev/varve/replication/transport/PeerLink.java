@@ -450,7 +450,7 @@ final class PeerLink {
         List<Call> late = new ArrayList<>();
         for (Iterator<Call> each = calls.values().iterator(); each.hasNext(); ) {
             Call call = each.next();
-            if (now - call.deadlineNanos() >= 0) {
+            if (call.isLate(now)) {
                 each.remove();
                 late.add(call);
             }

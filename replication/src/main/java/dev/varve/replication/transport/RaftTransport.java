@@ -128,7 +128,12 @@ public final class RaftTransport implements AutoCloseable {
         ByteBuf frame = FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), number, body);
         try {
-            send(peer, frame, timeoutMillis, new InvokeCallback() {
+            send(peer, frame, timeoutMillis, new Call.Patient() {
+                @Override
+                public boolean isStillAwaited() {
+                    return callback.isStillAwaited();
+                }
+
                 @Override
                 public void complete(@Nullable Object answer, @Nullable Throwable failure) {
                     if (answer instanceof byte[] bytes) {

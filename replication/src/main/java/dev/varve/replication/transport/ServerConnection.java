@@ -346,7 +346,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         int calls = network.options.maxCallsInFlight();
         int bytes = network.options.maxPendingBytes();
         boolean full = inProgress.size() >= calls || inProgressBytes >= bytes || !channel.isWritable();
-        boolean room = inProgress.size() <= calls / 2 && inProgressBytes <= bytes / 2 && channel.isWritable();
+        // Long commands may keep seven eighths of the calls in progress for minutes.
+        int callsLow = calls - Math.ceilDiv(calls, 8);
+        boolean room = inProgress.size() <= callsLow && inProgressBytes <= bytes / 2 && channel.isWritable();
         boolean reading = channel.config().isAutoRead();
         if (reading && full) {
             channel.config().setAutoRead(false);

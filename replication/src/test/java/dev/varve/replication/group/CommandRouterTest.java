@@ -7,6 +7,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
+import dev.varve.commands.WaitObserver;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
@@ -14,6 +15,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.Commands;
+import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -47,6 +49,14 @@ class CommandRouterTest {
 
     private final List<CommandRouter.Arrival> arrivals = new ArrayList<>();
     private final List<@Nullable RequestId> namesHere = new ArrayList<>();
+    private final List<Integer> timeouts = new ArrayList<>();
+
+    private boolean leaderIsOld;
+
+    /** The leader's answer for each command about which it is asked. */
+    private int ageMillis = ProgressCodec.NEVER;
+
+    private List<ProgressCodec.Awaited> asked = List.of();
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
     private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7, 1L << 30);
@@ -78,6 +88,18 @@ class CommandRouterTest {
             sent.add(to + " " + new String(command.keys().getFirst(), UTF_8));
             names.add(command.request());
             arrivals.add(arrival);
+            timeouts.add(timeoutMillis);
+        }
+
+        @Override
+        public boolean reportsProgress(String to) {
+            return !leaderIsOld;
+        }
+
+        @Override
+        public void askForProgress(String to, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer) {
+            asked = commands;
+            answer.accept(commands.stream().mapToInt(_ -> ageMillis).toArray());
         }
 
         @Override
@@ -376,17 +398,20 @@ class CommandRouterTest {
         submit("linked");
         submit("large", Commands.put("large".getBytes(UTF_8), new byte[100_000]));
         submit("large");
+        submit("second large", Commands.put("second".getBytes(UTF_8), new byte[100_000]));
+        submit("second");
         submit("a");
         passTime();
         submit("b");
         submit("range", new Write().deleteRange(KeyRange.all()).command(Sender.ANONYMOUS));
         submit("c");
         passTime();
-        assertThat(sent).containsExactly("n1 a", "n1 b");
+        assertThat(sent).containsExactly("n1 large", "n1 large", "n1 a", "n1 b");
+        sent.clear();
 
-        // The large command takes four places.
+        // The second large command takes four places.
         arrivals.subList(0, 7).stream().toList().forEach(each -> each.answered(new Outcome.Committed(1)));
-        assertThat(sent).containsExactly("n1 a", "n1 b", "n1 linked", "n1 linked", "n1 large", "n1 large");
+        assertThat(sent).containsExactly("n1 linked", "n1 linked", "n1 second", "n1 second");
     }
 
     @Test
@@ -444,6 +469,132 @@ class CommandRouterTest {
         passTime();
 
         assertThat(sent).hasSize(512);
+    }
+
+    /** A sender that waits as long after each progress as it did at first. */
+    private static final class Patient implements WaitObserver {
+        long advancedNanos;
+
+        @Override
+        public void advanced(long nanos) {
+            advancedNanos = nanos;
+        }
+
+        @Override
+        public long deadlineNanos(long firstNanos) {
+            return advancedNanos + firstNanos;
+        }
+    }
+
+    private Patient submitPatiently(String name, Command command) {
+        Patient sender = new Patient();
+        submit(name, command.by(Sender.ANONYMOUS, sender));
+        return sender;
+    }
+
+    private Patient submitPatiently(String key) {
+        return submitPatiently(key, Commands.put(key.getBytes(UTF_8), new byte[1]));
+    }
+
+    private void passSeconds(int seconds) {
+        for (int i = 0; i < seconds; i++) {
+            now += TimeUnit.SECONDS.toNanos(1);
+            runDelayed();
+        }
+    }
+
+    @Test
+    void theLeaderIsAskedOnlyAboutCommandsThatTakeLong() {
+        leader = "n1";
+        submit("a");
+        passTime();
+        arrivals.getFirst().answered(new Outcome.Committed(3));
+        passSeconds(1);
+
+        assertThat(asked).isEmpty();
+        assertThat(delayed).isEmpty();
+    }
+
+    @Test
+    void aCommandIsAwaitedWhileItAdvancesAndTheLeaderLearnsItsDeadline() {
+        leader = "n1";
+        Patient sender = submitPatiently("patient");
+        submit("with a timeout");
+        passSeconds(1);
+        assertThat(sender.advancedNanos).isZero();
+        assertThat(arrivals.getFirst().advances()).isFalse();
+
+        ageMillis = 500;
+        passSeconds(59);
+        assertThat(sender.advancedNanos).isEqualTo(TimeUnit.MILLISECONDS.toNanos(59_500));
+        assertThat(asked).extracting(ProgressCodec.Awaited::timeoutMillis).containsExactly(8500, 1);
+        assertThat(arrivals).allMatch(CommandRouter.Arrival::advances);
+
+        ageMillis = ProgressCodec.NEVER;
+        passSeconds(3);
+        assertThat(arrivals).noneMatch(CommandRouter.Arrival::advances);
+    }
+
+    @Test
+    void aLongCommandGoesToTheNextLeaderAtOnceAndUnderTheSameName() {
+        leader = "n1";
+        ageMillis = 0;
+        submitPatiently("a");
+        passSeconds(60);
+        leader = "n2";
+        router.leaderChanged();
+        arrivals.getLast().answered(new Outcome.Committed(3));
+
+        assertThat(sent).containsExactly("n1 a", "n2 a");
+        assertThat(names.getLast()).isSameAs(names.getFirst());
+        assertThat(timeouts).containsExactly(10_000, 10_000);
+        assertThat(told).containsExactly("a 3");
+    }
+
+    @Test
+    void aLongCommandOfTheLeaderWaitsForTheNextLeaderButNotForEver() {
+        leadsHere = true;
+        Patient sender = submitPatiently("a");
+        passSeconds(60);
+        sender.advanced(now);
+        leadsHere = false;
+        decidedHere.getFirst().accept(notLeading());
+
+        passSeconds(9);
+        assertThat(told).isEmpty();
+        passSeconds(1);
+        assertThat(told).containsExactly("a NO_LEADER");
+    }
+
+    @Test
+    void whileLongWorkTakesAllPlacesItsKeyWaitsAndOtherKeysPass() {
+        leader = "n1";
+        ageMillis = 0;
+        IntStream.range(0, 513).forEach(_ -> submitPatiently("hot"));
+        sent.clear();
+        passSeconds(60);
+        submit("large", Commands.put("large".getBytes(UTF_8), new byte[8 << 20]));
+        submit("small");
+        assertThat(sent).containsExactly("n1 large", "n1 small");
+        assertThat(told).isEmpty();
+
+        ageMillis = ProgressCodec.NEVER;
+        passSeconds(10);
+        assertThat(told).containsExactly("hot NO_LEADER");
+    }
+
+    @Test
+    void anOldLeaderIsNotAskedAndItsScriptsGetTheirTimeLimit() {
+        leader = "n1";
+        leaderIsOld = true;
+        Patient script = submitPatiently("script", Commands.transact(100, new Script("s", 3 * DEADLINE)));
+        Patient plain = submitPatiently("plain");
+        passSeconds(60);
+
+        assertThat(asked).isEmpty();
+        assertThat(timeouts).containsExactly(40_000, 10_000);
+        assertThat(script.advancedNanos).isEqualTo(TimeUnit.SECONDS.toNanos(29));
+        assertThat(plain.advancedNanos).isZero();
     }
 
     @Test

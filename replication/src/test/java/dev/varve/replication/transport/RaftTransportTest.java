@@ -56,6 +56,32 @@ class RaftTransportTest {
     }
 
     @Test
+    void aCallOutlastsItsTimeWhileItIsStillAwaited() throws Exception {
+        RaftTransport caller = peers.start("a");
+        peers.start("b").handle(MessageNumbers.FIRST_OWN, (from, body, reply) -> {});
+        CountDownLatch patience = new CountDownLatch(3);
+        CompletableFuture<Long> leftAtTheEnd = new CompletableFuture<>();
+
+        caller.call("b", MessageNumbers.FIRST_OWN, new byte[0], 1, new CallCallback() {
+            @Override
+            public void answered(byte[] body) {}
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                leftAtTheEnd.complete(patience.getCount());
+            }
+
+            @Override
+            public boolean isStillAwaited() {
+                patience.countDown();
+                return patience.getCount() > 0;
+            }
+        });
+
+        assertThat(leftAtTheEnd.get()).isZero();
+    }
+
+    @Test
     void aChildFailsItsOpenCallsAndLeavesTheConnectionToTheNextOne() throws Exception {
         NettyRpcClient client = peers.client(peers.start("a"));
         RaftTransport node = peers.start("b");

@@ -184,6 +184,16 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return timeouts.requestNanos();
     }
 
+    /** Lets the time of later requests count from this moment, at which a long request has advanced. */
+    public final void advanced(long nanos) {
+        timeouts.advanced(nanos);
+    }
+
+    /** Returns the deadline of the current request, which may have waited for one that {@link #advanced}. */
+    public final long deadlineNanos(TimedRequest request) {
+        return timeouts.deadlineNanos(request);
+    }
+
     /** The time that a client has to say what it wants. */
     protected final long headerNanos() {
         return timeouts.headerNanos();

@@ -24,6 +24,9 @@ final class ConnectionTimeouts {
     private long lingerNanos;
     private long lingerBeganNanos;
 
+    /** No request is late before this time, since an earlier one has advanced. */
+    private long patientUntilNanos;
+
     private long pendingBytes;
     private long pendingProgress;
     private long stalledSinceNanos;
@@ -34,11 +37,22 @@ final class ConnectionTimeouts {
         this.lastReceivedNanos = now;
         this.lastAnsweredNanos = now;
         this.stalledSinceNanos = now;
+        this.patientUntilNanos = now;
     }
 
     /** The default time from the start of a request to its deadline. */
     long requestNanos() {
         return requestNanos;
+    }
+
+    /** See {@link Connection#advanced}. */
+    void advanced(long nanos) {
+        patientUntilNanos = Math.max(patientUntilNanos, nanos + requestNanos);
+    }
+
+    /** See {@link Connection#deadlineNanos}. */
+    long deadlineNanos(TimedRequest request) {
+        return Math.max(request.deadlineNanos(), patientUntilNanos);
     }
 
     /** The time for the head of a request. */
@@ -176,9 +190,9 @@ final class ConnectionTimeouts {
         }
     }
 
-    private static boolean isPastDeadline(Intake intake, long now) {
+    private boolean isPastDeadline(Intake intake, long now) {
         TimedRequest request = intake.request();
-        return request != null && now - request.deadlineNanos() > 0;
+        return request != null && now - deadlineNanos(request) > 0;
     }
 
     /** Returns whether the client has accepted none of its pending bytes for too long. */

@@ -31,18 +31,17 @@ abstract class PendingRead implements ReadRequest {
 
     /** Starts the read when all earlier writes are answered. */
     final void start(Consistency consistency) {
-        ReadTerms terms = new ReadTerms(consistency, null, null, request.deadlineNanos());
         if (connection.allAnswered()) {
-            start(terms);
+            startNow(consistency);
         } else {
-            connection.reader().whenFirst(() -> start(terms));
+            connection.reader().whenFirst(() -> startNow(consistency));
         }
     }
 
-    private void start(ReadTerms terms) {
+    private void startNow(Consistency consistency) {
         connection.reading(this);
         try {
-            begin(terms);
+            begin(new ReadTerms(consistency, null, null, connection.deadlineNanos(request)));
         } catch (ServiceException e) {
             failed(e);
         }

@@ -1,7 +1,5 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
@@ -40,14 +38,15 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     long deadlineNanos;
 
     private boolean awaitsMemory;
-    private boolean over;
 
-    /** @param deadlineNanos is extended by the time limit of scripts, which they share */
+    /** Read by any thread. */
+    private volatile boolean over;
+
     Pipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
         super(connection, 0);
         this.connection = connection;
         this.commands = commands;
-        this.deadlineNanos = deadlineNanos + extraNanos();
+        this.deadlineNanos = deadlineNanos;
     }
 
     /** Submits the commands. */
@@ -66,19 +65,6 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         return commands.getFirst().request();
     }
 
-    final long extraNanos() {
-        long nanos = 0;
-        for (int i = 0; i < commands.size(); i++) {
-            PipedCommand command = commands.get(i);
-
-            for (int j = 0; j < command.direct.operations().size(); j++) {
-                Operation operation = command.direct.operations().get(j);
-                nanos = Math.max(nanos, operation instanceof EncodedOperation encoded ? encoded.extraNanos() : 0);
-            }
-        }
-        return nanos;
-    }
-
     final boolean isShared() {
         return commands.size() > 1;
     }
@@ -88,7 +74,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     }
 
     /** Called some times a second. */
-    final void tick(long now) {
+    void tick(long now) {
         if (now - deadlineNanos > 0 && !awaitsOutcome()) {
             fail(
                     awaitsMemory

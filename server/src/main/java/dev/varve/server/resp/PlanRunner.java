@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 final class PlanRunner {
 
     /**
-     * The time in which a write gets a reply. Some clients close the connection after three seconds without one, and
-     * send the write again, which could then take effect twice.
+     * The time in which a write gets a reply, unless it advances. Some clients close the connection after three seconds
+     * without one, and send the write again, which could then take effect twice.
      */
     static final long WRITE_NANOS = TimeUnit.MILLISECONDS.toNanos(2500);
 
@@ -117,7 +117,7 @@ final class PlanRunner {
         proceed();
     }
 
-    /** The time that a write may take. */
+    /** The time that a write may take without advancing. May be called from any thread. */
     long writeNanos() {
         return Math.min(WRITE_NANOS, connection.requestNanos());
     }
@@ -219,6 +219,14 @@ final class PlanRunner {
     }
 
     // ---- For the pipeline in flight ----
+
+    /** The pipeline has advanced at this time. The time of the commands behind it counts from then. */
+    void advanced(long nanos) {
+        if (nanos - progressNanos > 0) {
+            progressNanos = nanos;
+            connection.advanced(nanos);
+        }
+    }
 
     /** The pipeline is no longer in flight. */
     void left() {

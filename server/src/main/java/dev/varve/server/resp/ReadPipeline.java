@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.protocol.Problem;
@@ -13,8 +14,18 @@ import java.util.List;
 /** A pipeline that only reads. It runs on this node, as of one revision. */
 final class ReadPipeline extends Pipeline {
 
+    /** @param deadlineNanos is extended by the time limit of scripts, which they share */
     ReadPipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
-        super(connection, commands, deadlineNanos);
+        super(connection, commands, deadlineNanos + extraNanos(commands));
+    }
+
+    private static long extraNanos(List<PipedCommand> commands) {
+        long nanos = 0;
+        for (int i = 0; i < commands.size(); i++) {
+            nanos = Math.max(
+                    nanos, EncodedOperation.extraNanosOf(commands.get(i).direct.operations()));
+        }
+        return nanos;
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.WaitObserver;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
@@ -22,6 +23,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -29,8 +31,10 @@ import org.jspecify.annotations.Nullable;
  * A pipeline that is one write. The memory for its replies must be there before the write is made, but only the leader
  * knows their size. So it is first submitted with a small limit. If the replies are larger, the leader changes nothing
  * and reports their size, and the pipeline is submitted again when it has the memory.
+ *
+ * <p>The time of the write starts again whenever it advances, or the work ahead of it does.
  */
-final class WritePipeline extends Pipeline implements WriteOutcome {
+final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver {
 
     /** A write that no leader takes fails this much earlier, so that the client learns that nothing was written. */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -43,6 +47,14 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
     private boolean plain;
     private boolean raisesLevel;
     private boolean inFlight;
+
+    /** When the write last advanced. Valid if {@link #hasAdvanced} is true. Any thread writes both. */
+    private volatile long advancedNanos;
+
+    private volatile boolean hasAdvanced;
+
+    /** What the store had at the last tick; -1 before the first one. */
+    private long largeWriteSteps = -1;
 
     // The outcome. Any thread writes it, before it completes this answer.
     private @Nullable List<Result> results;
@@ -110,7 +122,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
             write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
         }
         inFlight = true;
-        write.observedBy(connection.waits());
+        write.observedBy(this);
         connection
                 .server()
                 .keys()
@@ -191,7 +203,58 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
         return inFlight;
     }
 
+    @Override
+    void tick(long now) {
+        long steps = connection.server().keys().largeWriteSteps();
+        if (inFlight && largeWriteSteps >= 0 && steps > largeWriteSteps) {
+            advanced(now);
+        }
+        largeWriteSteps = steps;
+        if (hasAdvanced) {
+            long nanos = advancedNanos;
+            deadlineNanos = Math.max(deadlineNanos, nanos + connection.plans().writeNanos());
+            connection.plans().advanced(nanos);
+        }
+        super.tick(now);
+    }
+
     // ---- From any thread ----
+
+    @Override
+    public void advanced(long nanos) {
+        if (!hasAdvanced || nanos - advancedNanos > 0) {
+            advancedNanos = nanos;
+            hasAdvanced = true;
+        }
+    }
+
+    /** A client that has left may send the write again on another connection. So this copy must not start late. */
+    @Override
+    public long deadlineNanos(long firstNanos) {
+        return !hasAdvanced || isOver() || connection.clientLeft()
+                ? firstNanos
+                : Math.max(firstNanos, advancedNanos + connection.plans().writeNanos() - MARGIN_NANOS);
+    }
+
+    @Override
+    public void began(WaitObserver.Wait wait) {
+        connection.waits().began(wait);
+    }
+
+    @Override
+    public void ended(WaitObserver.Wait wait) {
+        connection.waits().ended(wait);
+    }
+
+    @Override
+    public void readDisk(long beginNanos, long endNanos) {
+        connection.waits().readDisk(beginNanos, endNanos);
+    }
+
+    @Override
+    public Executor eventLoop() {
+        return connection.waits().eventLoop();
+    }
 
     @Override
     public void committed(long revision, List<Result> found) {
@@ -250,7 +313,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome {
         replyBytesMax = (int) Math.min(wanted, connection.server().shareBytes());
         deadlineNanos = connection.loop().now() + connection.requestNanos();
         withMemory(replyBytesMax, () -> {
-            deadlineNanos = connection.loop().now() + connection.plans().writeNanos() + extraNanos();
+            deadlineNanos = connection.loop().now() + connection.plans().writeNanos();
             submit();
         });
     }

@@ -316,6 +316,11 @@ public final class StateMachine implements Closeable {
         return applier.isWithinWrite();
     }
 
+    /** See {@link Applier#partSteps}. */
+    public long partSteps() {
+        return applier.partSteps();
+    }
+
     /** See {@link Applier#abandonOpenWrite}. */
     void abandonOpenWrite() {
         applier.abandonOpenWrite();

@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -50,6 +51,7 @@ public final class Applier {
     private final Runnable onFreeze;
     private final SystemListener onSystem;
     private final OpenWrite open;
+    private final AtomicLong partSteps = new AtomicLong();
 
     /** Held while an entry is applied or the memtable is frozen, since different threads may do these. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -141,6 +143,11 @@ public final class Applier {
         return open.lastIndex() != 0;
     }
 
+    /** Grows whenever a part of a large write arrives or is applied. All later writes wait for that work. */
+    public long partSteps() {
+        return partSteps.get();
+    }
+
     /** Takes the parts at the end of the log as void, since their writer is gone. */
     public void abandonOpenWrite() {
         lock.lock();
@@ -198,6 +205,7 @@ public final class Applier {
             throw new IllegalStateException("entry " + entry.index() + " cannot be applied after entry " + lastIndex());
         }
         if (open.add(entry, position, payload)) {
+            partSteps.incrementAndGet();
             return;
         }
         int parts = WriteParts.committedBy(payload);
@@ -256,6 +264,7 @@ public final class Applier {
                         open.read(part),
                         open.segment(part).id(),
                         start);
+                partSteps.incrementAndGet();
             }
         }
         endOpenWrite();
