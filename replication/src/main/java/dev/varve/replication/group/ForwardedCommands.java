@@ -64,13 +64,15 @@ public final class ForwardedCommands {
         /** Null unless it has advanced. */
         private volatile @Nullable String name;
 
+        private volatile boolean answered;
+
         Received(Command command, long deadlineNanos, CallHandler.Reply reply) {
             this.command = command;
             this.firstDeadlineNanos = deadlineNanos;
             this.reply = reply;
         }
 
-        /** The sequencer calls this under its lock, and only before it has decided the command. */
+        /** The sequencer calls this under its lock. Another thread may answer the command meanwhile. */
         @Override
         public void advanced(long nanos) {
             advancedNanos = nanos;
@@ -79,6 +81,9 @@ public final class ForwardedCommands {
                 String known = ProgressCodec.name(id);
                 name = known;
                 advancing.put(known, this);
+                if (answered) {
+                    advancing.remove(known, this);
+                }
             }
         }
 
@@ -89,6 +94,7 @@ public final class ForwardedCommands {
 
         @Override
         public void accept(Outcome outcome) {
+            answered = true;
             String known = name;
             if (known != null) {
                 advancing.remove(known, this);
