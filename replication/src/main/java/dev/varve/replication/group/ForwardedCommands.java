@@ -11,6 +11,7 @@ import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -27,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * may know newer ones. Its commands then wait until this node has applied the same revision. All commands behind them
  * wait as well, which keeps the order.
  *
- * <p>The other node asks whether its commands advance, and gives those that do a new deadline. So a command whose
- * client has left, or whose node has died, does not start late. Thread-safe.
+ * <p>The other node asks whether its commands advance, and renews their deadlines with each question. So a command
+ * whose client has left, or whose node has died, does not start late. Thread-safe.
  */
 public final class ForwardedCommands {
 
@@ -52,13 +53,16 @@ public final class ForwardedCommands {
     /** The unanswered commands that have advanced, by their names. Of two copies of a command it has the later one. */
     private final Map<String, Received> advancing = new ConcurrentHashMap<>();
 
+    /** For each node, the deadlines in its last question, by the names of the commands. */
+    private final Map<String, Map<String, Long>> renewed = new ConcurrentHashMap<>();
+
     /** A command from its arrival to its answer. */
     private final class Received implements Consumer<Outcome>, WaitObserver {
 
+        private final String from;
         private final Command command;
         private final CallHandler.Reply reply;
         private final long firstDeadlineNanos;
-        private volatile long prolongedNanos;
         private volatile long advancedNanos;
 
         /** Null unless it has advanced. */
@@ -66,7 +70,8 @@ public final class ForwardedCommands {
 
         private volatile boolean answered;
 
-        Received(Command command, long deadlineNanos, CallHandler.Reply reply) {
+        Received(String from, Command command, long deadlineNanos, CallHandler.Reply reply) {
+            this.from = from;
             this.command = command;
             this.firstDeadlineNanos = deadlineNanos;
             this.reply = reply;
@@ -89,7 +94,10 @@ public final class ForwardedCommands {
 
         @Override
         public long deadlineNanos(long firstNanos) {
-            return firstNanos + prolongedNanos;
+            RequestId id = command.request();
+            return id == null || decisions.nanos() - firstNanos <= 0
+                    ? firstNanos
+                    : renewed.getOrDefault(from, Map.of()).getOrDefault(ProgressCodec.name(id), firstNanos);
         }
 
         @Override
@@ -116,7 +124,7 @@ public final class ForwardedCommands {
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
         CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
         long deadlineNanos = decisions.nanos() + TimeUnit.MILLISECONDS.toNanos(forwarded.timeoutMillis());
-        Received received = new Received(forwarded.command(), deadlineNanos, reply);
+        Received received = new Received(from, forwarded.command(), deadlineNanos, reply);
         synchronized (this) {
             if (!waiting.isEmpty() || isEarly(received.command)) {
                 waiting.add(received);
@@ -134,17 +142,19 @@ public final class ForwardedCommands {
         List<ProgressCodec.Awaited> awaited = ProgressCodec.decodeQuestion(body);
         long now = decisions.nanos();
         int[] ageMillis = new int[awaited.size()];
+        Map<String, Long> deadlines = new HashMap<>();
         for (int i = 0; i < ageMillis.length; i++) {
-            Received received = advancing.get(awaited.get(i).name());
+            ProgressCodec.Awaited command = awaited.get(i);
+            deadlines.put(command.name(), now + TimeUnit.MILLISECONDS.toNanos(command.timeoutMillis()));
+            Received received = advancing.get(command.name());
             if (received == null) {
                 ageMillis[i] = ProgressCodec.NEVER;
             } else {
-                long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(awaited.get(i).timeoutMillis());
-                received.prolongedNanos = now + timeoutNanos - received.firstDeadlineNanos;
                 long age = TimeUnit.NANOSECONDS.toMillis(now - received.advancedNanos);
                 ageMillis[i] = Math.clamp(age, 0, ProgressCodec.NEVER);
             }
         }
+        renewed.put(from, deadlines);
         reply.answer(ProgressCodec.encodeAnswer(ageMillis));
     }
 

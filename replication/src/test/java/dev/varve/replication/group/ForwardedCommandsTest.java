@@ -125,6 +125,8 @@ class ForwardedCommandsTest {
         forward(1, Commands.transact(100, new Work()));
         forward(2, Commands.put(KEY, new byte[1]));
         forward(3, Commands.put(KEY, new byte[1]));
+        nanos.addAndGet(TimeUnit.SECONDS.toNanos(5)); // The follower has seen a large write advance meanwhile.
+        assertThat(ask(awaited(1, 2000))).containsExactly(ProgressCodec.NEVER);
         while (!pool.isEmpty()) {
             pool.removeFirst().run();
         }
