@@ -38,6 +38,9 @@ abstract class LimitedView implements KeyView {
     /** Returns the size of the changes that delete the rows of replaced collections. */
     abstract long deadRowBytes();
 
+    /** Returns the memory that the changes and the open collections take besides {@link #writtenBytes}. */
+    abstract long overheadBytes();
+
     /** Lets rows leave a write that has become too large. */
     abstract void makeRoom();
 
@@ -48,9 +51,22 @@ abstract class LimitedView implements KeyView {
 
     /** Refuses a write that is too large, and reserves the memory of any other. */
     final void checkSize() {
-        makeRoom();
-        limits().check("store", writtenBytes());
+        checkStored();
         prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+    }
+
+    /** Refuses a write that is too large. */
+    final void checkStored() {
+        makeRoom();
+        prior.check("store", writtenBytes());
+        holdView();
+    }
+
+    /** Reserves the memory of a large run. It will have the written bytes a second time, when they are encoded. */
+    final void holdView() {
+        if (prior.countsView()) {
+            prior.holdView(2 * writtenBytes() + overheadBytes() + heldBytes);
+        }
     }
 
     /** Frees the memory of rows that have left the write, but keeps enough for the next pieces and the last write. */
@@ -69,14 +85,15 @@ abstract class LimitedView implements KeyView {
 
     @Override
     public final void hold(long bytes) {
-        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes) {
+        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes && !prior.grows()) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the command would keep more than " + HELD_WRITES_MAX + " times the limit of "
                             + limits().writeBytesMax()
                             + " bytes in memory (--max-batch-bytes); ask for less at a time");
         }
-        heldBytes = Math.max(0, heldBytes + bytes);
+        heldBytes = Math.max(0, heldBytes + Math.min(bytes, 2 * ValueMemory.LARGE_BYTES_MAX)); // Cannot overflow.
+        holdView();
         if (bytes > 0) {
             prior.spend(0, bytes);
             prior.hold(prior.readBytes + writtenBytes() + heldBytes);

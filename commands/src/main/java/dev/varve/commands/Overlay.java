@@ -39,6 +39,15 @@ import org.jspecify.annotations.Nullable;
  *     only for reads and commits, which finish on their own.
  * </ul>
  *
+ * <h2>Claims</h2>
+ *
+ * A slow run that computes many keys takes the further ones as {@link KeyClaims}. A command that names a claimed key
+ * waits until the claims end: when the run stops, or when its write has ended. Such a write does not enter the overlay.
+ * So neither its proposal nor its end takes time for each key.
+ *
+ * <p>The run may also claim a key whose queue begins with a command that waits for the run anyway. That adds no cycle.
+ * Otherwise a long script would start again for each client that arrives meanwhile.
+ *
  * <p>Invariant: a key is in the overlay exactly while it has a pending write or a waiting command. Plain writes
  * are entered key by key only when a run needs the overlay, since most of them end before that.
  */
@@ -55,6 +64,9 @@ final class Overlay {
     /** Waiting commands that delete ranges, in order of arrival. */
     private final List<PendingCommand> waitingRemovers = new ArrayList<>();
 
+    /** The commands whose claims have a key. */
+    private final List<PendingCommand> claimants = new ArrayList<>();
+
     /** All waiting commands, in the order of their entry. Some name no key. */
     private final Set<PendingCommand> waiting = new LinkedHashSet<>();
 
@@ -70,11 +82,11 @@ final class Overlay {
         ArrayDeque<PendingCommand> queue = held == null ? null : held.queue;
         boolean owned =
                 command.waiting && ((queue != null && queue.peekFirst() == command) || contains(command.ranges, key));
-        if (!owned && (queue != null || isInWaitingRange(key))) {
+        if (!owned && (!passes(command, queue, key) || isClaimedByOther(command, key))) {
             return false;
         }
         if (!owned && takesOver) {
-            enqueue(command, new HeldKey(key.key), command.queuedOn); // Rows are named in advance.
+            takeOver(command, key.key); // Rows are named in advance.
         }
         PendingCommand writer = held == null ? null : held.writer;
         key.writer = PendingCommand.later(writer, lastRemover(key));
@@ -89,13 +101,83 @@ final class Overlay {
         return true;
     }
 
-    private boolean isInWaitingRange(HeldKey key) {
+    /** Returns whether a command may go ahead of all that are queued on a key, or wait to delete a range with it. */
+    private boolean passes(PendingCommand command, @Nullable ArrayDeque<PendingCommand> queue, HeldKey key) {
         for (PendingCommand remover : waitingRemovers) {
-            if (contains(remover.ranges, key)) {
+            if (contains(remover.ranges, key) && !waitsForClaims(remover, command)) {
+                return false;
+            }
+        }
+        return queue == null || waitsForClaims(queue.getFirst(), command);
+    }
+
+    /** Returns whether a command waits for another one that has claims. It then waits for the end of these, too. */
+    private boolean waitsForClaims(PendingCommand waiter, PendingCommand claimant) {
+        KeyClaims claims = claimant.claims;
+        if (claims == null || claims.blocked.contains(waiter)) {
+            return claims != null;
+        }
+        boolean waits = claimant.blocked.contains(waiter)
+                || waiter.queuedOn.stream().anyMatch(held -> held.queue != null && held.queue.peekFirst() == claimant);
+        if (waits) {
+            block(waiter, claims);
+        }
+        return waits;
+    }
+
+    private static void block(PendingCommand waiter, KeyClaims claims) {
+        claims.blocked.add(waiter);
+        waiter.behind++;
+    }
+
+    private boolean isClaimedByOther(PendingCommand command, HeldKey key) {
+        for (int i = 0; i < claimants.size(); i++) {
+            if (claimants.get(i) != command && mayContain(claimants.get(i), key)) {
                 return true;
             }
         }
         return false;
+    }
+
+    private static boolean mayContain(PendingCommand claimant, HeldKey key) {
+        return !key.isRow() && Objects.requireNonNull(claimant.claims).mayContain(key.key);
+    }
+
+    private void takeOver(PendingCommand command, byte[] key) {
+        KeyClaims claims = command.claims;
+        if (claims == null) {
+            enqueue(command, new HeldKey(key), command.queuedOn);
+            return;
+        }
+        if (claims.size() == 0) {
+            claimants.add(command);
+        }
+        claims.add(key);
+    }
+
+    /** Returns the commands whose claims may have a key of this command, or one in its ranges. */
+    private List<PendingCommand> claimantsAhead(PendingCommand command, List<HeldKey> named) {
+        if (claimants.isEmpty()) {
+            return List.of();
+        }
+        return claimants.stream()
+                .filter(claimant -> named.stream().anyMatch(key -> mayContain(claimant, key))
+                        || command.ranges.stream().anyMatch(Objects.requireNonNull(claimant.claims)::mayOverlap))
+                .toList();
+    }
+
+    /** Ends the claims of a command, if it has any. Adds the commands that are now first to {@code ready}. */
+    void unclaim(PendingCommand command, ArrayDeque<PendingCommand> ready) {
+        KeyClaims claims = command.claims;
+        if (claims != null) {
+            command.claims = null;
+            claimants.remove(command);
+            for (PendingCommand next : claims.blocked) {
+                if (--next.behind == 0) {
+                    ready.add(next);
+                }
+            }
+        }
     }
 
     private static boolean contains(List<KeyRange> ranges, HeldKey key) {
@@ -243,7 +325,8 @@ final class Overlay {
             }
         }
         return !removersAhead(command, named).isEmpty()
-                || !waitingIn(command.ranges).isEmpty();
+                || !waitingIn(command.ranges).isEmpty()
+                || !claimantsAhead(command, named).isEmpty();
     }
 
     /**
@@ -285,6 +368,9 @@ final class Overlay {
             remover.addBlocked(command);
             command.behind++;
         }
+        for (PendingCommand claimant : claimantsAhead(command, named)) {
+            block(command, Objects.requireNonNull(claimant.claims));
+        }
         if (!command.ranges.isEmpty()) {
             waitingRemovers.add(command);
         }
@@ -308,6 +394,7 @@ final class Overlay {
 
     /** Removes a command that is first in all its queues. Adds the commands that are now first to {@code ready}. */
     void dequeue(PendingCommand command, ArrayDeque<PendingCommand> ready) {
+        unclaim(command, ready);
         for (HeldKey held : command.queuedOn) {
             ArrayDeque<PendingCommand> queue = held.queue;
             if (queue == null || queue.pollFirst() != command) {
@@ -337,6 +424,7 @@ final class Overlay {
         command.waiting = false;
         command.queuedOn = List.of();
         command.blocked = List.of();
+        command.claims = null;
     }
 
     /** Removes everything. Returns the commands that were waiting. */
@@ -349,6 +437,7 @@ final class Overlay {
         }
         waiting.clear();
         waitingRemovers.clear();
+        claimants.clear();
         removers.clear();
         deferred.clear();
         keys.clear();

@@ -93,7 +93,11 @@ final class PendingCommand implements WriteCallback {
     /** Later commands that name a key in the ranges of this one; empty if it is not waiting. */
     List<PendingCommand> blocked = List.of();
 
-    /** The number of commands ahead of this one, on its keys or because of their ranges. */
+    /** The further keys of a slow run that uses many; null if the command has none. */
+    @Nullable
+    KeyClaims claims;
+
+    /** The number of commands ahead of this one: on its keys, or because of their ranges or claims. */
     int behind;
 
     /** The wait that the command's observer was told of; null if there is none. */

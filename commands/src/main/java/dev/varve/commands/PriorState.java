@@ -9,6 +9,8 @@ import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -17,12 +19,14 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,7 +41,7 @@ final class PriorState implements ReadCosts {
     /** The memory that a used key takes here and in the overlay. */
     private static final int USED_KEY_BYTES = 256;
 
-    /** So many keys count as part of the command itself. */
+    /** So many keys count as part of the command itself. A run {@linkplain KeyClaims claims} further ones. */
     private static final int FREE_KEYS = 1000;
 
     /** A slow run holds its keys and a thread, so it may compute only so long. One script may add its limit. */
@@ -155,8 +159,26 @@ final class PriorState implements ReadCosts {
     /** How many keys the command names; -1 until that matters. */
     private int namedKeys = -1;
 
-    /** The memory for the keys that the operations have computed. */
-    private long computedKeyBytes;
+    /** Null until the operations have computed more than {@link #FREE_KEYS}. */
+    private @Nullable KeyClaims claims;
+
+    /** The claimed keys whose value or head is counted. Any other one is read again when it is needed. */
+    private Map<Key, Key> keptKeys = Map.of();
+
+    /** The claimed key that was used last. */
+    private @Nullable Key lastKey;
+
+    /** The memory of {@link #keptKeys}, and of the claimed keys that expire first. */
+    private long keptKeyBytes;
+
+    /** The memory of the view, once it {@linkplain #countsView counts}. */
+    private long viewBytes;
+
+    /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
+    private boolean large;
+
+    /** Whether it may do so; null until that matters. */
+    private @Nullable Boolean mayGrow;
 
     private long diskNanos;
     private long diskSinceNanos;
@@ -222,14 +244,19 @@ final class PriorState implements ReadCosts {
         this.stepsLeft = steps;
     }
 
-    /** Returns the keys that the run has used. */
+    /** Returns the keys that the run has used. Of the claimed ones it has only the last, at which it has stopped. */
     Collection<Key> used() {
-        return keys.keySet();
+        return lastKey == null
+                ? keys.keySet()
+                : Stream.concat(keys.keySet().stream(), Stream.of(lastKey)).toList();
     }
 
     /** Returns a key. */
     Key key(byte[] name, Need need) {
         Key key = new Key(name);
+        if (keys.size() >= FREE_KEYS && keys.size() >= FREE_KEYS + namedKeys()) {
+            return claimed(key, need);
+        }
         Key known = keys.putIfAbsent(key, key);
         if (known != null) {
             return known;
@@ -246,9 +273,7 @@ final class PriorState implements ReadCosts {
     private void read(Key key, Need need) {
         use(key);
         spend(1, 0);
-        if (keys.size() > FREE_KEYS) {
-            countComputedKeys();
-        }
+
         if (key.writer == null) {
             readApplied(key, need);
         } else if (key.last != null) {
@@ -260,20 +285,40 @@ final class PriorState implements ReadCosts {
         key.exists = key.exists && !hasExpired(key);
     }
 
-    /** A short command can compute any number of keys, and the run remembers each. */
-    private void countComputedKeys() {
+    private int namedKeys() {
         namedKeys = namedKeys < 0 ? command.command.keys().size() : namedKeys;
-        long computed = Math.max(0, keys.size() - FREE_KEYS - namedKeys);
-        long computedMax = 2L * state.limits().writeBytesMax() / USED_KEY_BYTES;
-        if (computed > computedMax) {
+        return namedKeys;
+    }
+
+    /** A short command can compute any number of keys. The run owns them all, but remembers few. */
+    private Key claimed(Key key, Need need) {
+        Key known = key.equals(lastKey) ? lastKey : keys.getOrDefault(key, keptKeys.get(key));
+        if (known != null) {
+            return known;
+        }
+        needThread();
+        if (claims == null) {
+            claims = new KeyClaims(state.random().nextLong());
+            keptKeys = new HashMap<>();
+            command.claims = claims;
+        }
+        long claimsMax = 2L * state.limits().writeBytesMax() / USED_KEY_BYTES;
+        if (claims.size() >= claimsMax && !grows()) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the write uses more than " + (FREE_KEYS + computedMax) + " keys that it does not name, which is"
+                    "the write uses more than " + (FREE_KEYS + claimsMax) + " keys that it does not name, which is"
                             + " the limit for --max-batch-bytes "
                             + state.limits().writeBytesMax() + "; send it in parts");
         }
-        computedKeyBytes = computed * USED_KEY_BYTES;
         hold(readBytes);
+        lastKey = key;
+        try {
+            read(key, need);
+        } catch (StoreException e) {
+            lastKey = null;
+            throw e;
+        }
+        return key;
     }
 
     private void use(HeldKey key) {
@@ -362,6 +407,11 @@ final class PriorState implements ReadCosts {
             Head collection = key.isHead ? head(key) : null;
             expiries = expiries == null ? new Expiries(state.batchBytesMax()) : expiries;
             expiries.add(key.key, key.deadlineMicros, collection);
+            keptKeyBytes += claims == null ? 0 : USED_KEY_BYTES + 3L * key.key.length;
+        }
+        if (!keptKeys.isEmpty() && keptKeys.remove(key) != null) { // The view answers for the key from now on.
+            keptKeyBytes -= USED_KEY_BYTES + key.key.length;
+            readBytes -= key.isHead ? key.length : 0; // A result may have the value of a string.
         }
     }
 
@@ -506,7 +556,10 @@ final class PriorState implements ReadCosts {
         if (keeps && !key.counted) {
             key.counted = true;
             readBytes += key.length;
-            state.limits().check("read", readBytes);
+            if (claims != null && !keys.containsKey(key) && keptKeys.put(key, key) == null) {
+                keptKeyBytes += USED_KEY_BYTES + key.key.length;
+            }
+            check("read", readBytes);
             spend(0, key.length);
             hold(readBytes);
         }
@@ -642,7 +695,7 @@ final class PriorState implements ReadCosts {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write has computed for more than " + COMPUTE_SECONDS_MAX + " s, which is the limit beside "
-                            + READ_SECONDS_MAX + " s for reads; nothing was written. Send it in parts");
+                            + READ_SECONDS_MAX + " s for reads; nothing was written");
         }
     }
 
@@ -696,23 +749,86 @@ final class PriorState implements ReadCosts {
 
     // ---- Memory ----
 
+    /** Refuses a command that uses more bytes than a request may, unless it {@link #grows}. */
+    void check(String verb, long bytes) {
+        if (bytes > state.limits().writeBytesMax() && !grows()) {
+            state.limits().check(verb, bytes);
+        }
+    }
+
+    /**
+     * Lets a script or a transaction pass a limit of a request. Returns false for any other command. A pipeline is
+     * repeated command by command instead.
+     */
+    boolean grows() {
+        mayGrow = mayGrow == null ? Boolean.valueOf(isScriptOrTransaction(command.command)) : mayGrow;
+        if (mayGrow && !large) {
+            needThread();
+            large = true;
+        }
+        return large;
+    }
+
+    private static boolean isScriptOrTransaction(Command command) {
+        return (command.operations().size() > 1 || Operation.shareOf(command.operations()) != null)
+                && command.onFailure() == Command.OnFailure.CONTINUE
+                && command.level() >= ClusterLevel.REDIS
+                && !command.has(EncodedOperation::isInPipeline);
+    }
+
+    boolean isLarge() {
+        return large;
+    }
+
+    /** Returns whether the run has so many keys or bytes that the whole memory of its view matters. */
+    boolean countsView() {
+        return large || claims != null;
+    }
+
+    /** Lets the command hold the memory of its view, or stops the run. */
+    void holdView(long bytes) {
+        viewBytes = bytes;
+        hold(0);
+    }
+
+    /** Returns the memory of a run that needs at least so much for values. */
+    private long withKeys(long bytes) {
+        return countsView()
+                ? Math.max(bytes, readBytes + viewBytes) + keptKeyBytes + (claims == null ? 0 : claims.sizeBytes())
+                : bytes;
+    }
+
     /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
     void holdLess(long bytes) {
         if (!memory.hasWaited(command)) {
-            memory.reduce(command, bytes + computedKeyBytes);
+            memory.reduce(command, withKeys(bytes));
         }
     }
 
     /** Lets the command hold at least so much memory for values, or stops the run. */
     void hold(long bytes) {
-        if (!memory.tryHold(Objects.requireNonNull(command.valueShare), bytes + computedKeyBytes)) {
+        ValueMemory.Share share = Objects.requireNonNull(command.valueShare);
+        long all = withKeys(bytes);
+        if (large && all > memory.runBytesMax()) {
+            throw tooLarge(memory.runBytesMax());
+        } else if (!(large ? memory.tryHoldAll(share, all) : memory.tryHold(share, all))) {
             throw stop(Wait.MEMORY);
         }
     }
 
+    private static StoreException tooLarge(long bytesMax) {
+        return new StoreException(
+                StoreException.Kind.TOO_LARGE,
+                "the script or transaction needs more than the limit of " + bytesMax
+                        + " bytes of memory for its keys and changes; nothing was written. "
+                        + (bytesMax < ValueMemory.LARGE_BYTES_MAX
+                                ? "Start the server with a larger --memory"
+                                : "No --memory raises this limit further"));
+    }
+
     /** Lets the command hold just so much memory for values, or stops the run. */
     void holdExactly(long bytes) {
-        memory.reduce(command, bytes);
+        memory.reduce(command, withKeys(bytes));
         hold(bytes);
     }
 

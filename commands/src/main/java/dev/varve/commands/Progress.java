@@ -80,6 +80,9 @@ final class Progress {
             for (PendingCommand inRange : command.blocked) {
                 inRange.progress().inherit(latest);
             }
+            if (command.claims != null) {
+                command.claims.blocked.forEach(claimed -> claimed.progress().inherit(latest));
+            }
             WaitObserver observer = command.command.observer();
             if (observer != null && latest != NEVER) {
                 observer.advanced(latest);

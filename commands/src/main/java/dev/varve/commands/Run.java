@@ -5,6 +5,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
@@ -257,6 +258,7 @@ final class Run {
             }
             results.add(result);
             resultBytes += result.value() == null ? 0 : result.value().length;
+            state.limits().check("return", resultBytes);
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
         state.limits().check("return", resultBytes + overhead);
@@ -299,9 +301,17 @@ final class Run {
         RequestRecord row = row(results, changesNothing);
         long computedBytes =
                 Math.max(0, view.writtenBytes() - pending.sizeBytes) + (row == null ? 0 : row.value().length);
-        prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
-                + view.keptBytes()
-                + (1 + PendingCommand.LOG_COPIES) * computedBytes);
+        if (needsParts(changes, view)) {
+            prior.requireLevel(ClusterLevel.LARGE_WRITES);
+            CollectionChanges.of(changes).writeInParts(view.deadlineBytes() + (row == null ? 0 : row.value().length));
+        }
+        if (prior.isLarge()) {
+            view.holdView();
+        } else {
+            prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
+                    + view.keptBytes()
+                    + (1 + PendingCommand.LOG_COPIES) * computedBytes);
+        }
         if (row == null && changesNothing) {
             answer = new Outcome.Committed(0, results);
             return;
@@ -320,6 +330,14 @@ final class Run {
                 null,
                 view.deadlines().earliestMicros(),
                 view.deadlines().expired());
+    }
+
+    /** Deadline rows count only for a large run. Any other write that fits a batch needs no level. */
+    private boolean needsParts(WriteBatch changes, WriteView view) {
+        long bytes = CollectionChanges.limitedBytes(changes);
+        return bytes > 0
+                && bytes + (prior.isLarge() ? view.deadlineBytes() : 0) > state.batchBytesMax()
+                && prior.grows();
     }
 
     private static StoreException failure(Operation operation, Result.Failure failure) {

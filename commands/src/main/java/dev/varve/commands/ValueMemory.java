@@ -15,7 +15,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A command takes memory as it finds that it needs some. If there is none, the command drops its values and waits
  * for its tenant's turn. So no command waits for memory while it holds some. It first waits for some times what it has
- * lacked, which the reserve of the budget may serve. The next time it waits for enough for any command. Thread-safe.
+ * lacked, which the reserve of the budget may serve. The next time it waits for enough for any command.
+ *
+ * <p>A script or transaction that outgrows this memory moves to a second budget, which follows the size of the heap. So
+ * it keeps no ordinary write waiting. If that budget has too little, the command waits for all of it.
+ *
+ * <p>Thread-safe.
  */
 final class ValueMemory {
 
@@ -25,11 +30,22 @@ final class ValueMemory {
     /** A value that was read is usually written again, with the copies of the log. */
     private static final int FIRST_WAIT_FACTOR = 2 + PendingCommand.LOG_COPIES;
 
+    /** The heap must hold the largest request so many times. Large runs get a third of the rest. */
+    private static final int REQUEST_COPIES = 12;
+
+    private static final int LARGE_DIVISOR = 3;
+
+    /** Other writes wait while a large write is applied, and that takes longer with each key. */
+    static final long LARGE_BYTES_MAX = 1L << 30;
+
     /** The most that is counted for one command, so that every command fits. */
     private final long commandBytesMax;
 
     /** Changed only under the lock of this object, so its callbacks run under that lock, too. */
     private final FairBudget budget;
+
+    /** For the commands that hold more than {@link #commandBytesMax}. Changed under the same lock. */
+    private final FairBudget large;
 
     /** The commands whose wait is over, and that the sequencer has not taken yet. */
     @GuardedBy("this")
@@ -46,11 +62,16 @@ final class ValueMemory {
         /** Also read without the lock. */
         private volatile long bytes;
 
+        /** Whether the bytes, or the wait for them, belong to the budget for large runs. */
+        private boolean isLarge;
+
         /** A slow run may go on after its command was answered. */
         private boolean ended;
 
         /** What the command last asked for in vain. */
         private long lackedBytes;
+
+        private boolean waits;
 
         /** The command's latest wait; null if it has never waited. */
         private FairBudget.@Nullable Waiter waiter;
@@ -60,15 +81,26 @@ final class ValueMemory {
         }
     }
 
-    ValueMemory(long capacityBytes, ValueLimits limits) {
+    ValueMemory(long capacityBytes, ValueLimits limits, long heapBytes) {
         this.commandBytesMax = 2L * limits.writeBytesMax();
         long capacity = Math.max(capacityBytes, commandBytesMax);
         this.budget = new FairBudget(capacity, capacity / 4);
+        long spareBytes = heapBytes - (long) REQUEST_COPIES * limits.writeBytesMax();
+        this.large = new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, 0, LARGE_BYTES_MAX), 0);
+    }
+
+    /** Returns the most that a script or transaction may hold. */
+    long runBytesMax() {
+        return Math.max(commandBytesMax, large.capacity());
     }
 
     /** Lets a command hold at least so many bytes. Returns false if it has to wait for them. */
     boolean tryHold(Share share, long wanted) {
-        long bytes = Math.min(wanted, commandBytesMax);
+        return tryHoldAll(share, Math.min(wanted, commandBytesMax));
+    }
+
+    /** Like {@link #tryHold}, but counts all the bytes. They are at most {@link #runBytesMax}. */
+    boolean tryHoldAll(Share share, long bytes) {
         if (bytes <= FREE_BYTES) {
             return true;
         }
@@ -77,13 +109,30 @@ final class ValueMemory {
             if (bytes <= held) {
                 return true;
             }
-            if (share.ended || !budget.tryTake(share.tenant, bytes - held)) {
+            if (share.ended || !tryTake(share, bytes)) {
                 share.lackedBytes = bytes;
                 return false;
             }
             share.bytes = bytes;
             return true;
         }
+    }
+
+    @GuardedBy("this")
+    private boolean tryTake(Share share, long bytes) {
+        if (share.isLarge) { // Those that wait must not stop a run that has begun.
+            return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
+        } else if (bytes <= commandBytesMax) {
+            return budget.tryTake(share.tenant, bytes - share.bytes);
+        } else if (large.tryTake(share.tenant, bytes)) {
+            shrink(share, 0);
+            share.isLarge = true;
+        }
+        return share.isLarge;
+    }
+
+    private FairBudget budgetOf(Share share) {
+        return share.isLarge ? large : budget;
     }
 
     /** Frees what a command holds beyond so many bytes. */
@@ -110,14 +159,18 @@ final class ValueMemory {
     synchronized void await(PendingCommand command) {
         Share share = Objects.requireNonNull(command.valueShare);
         shrink(share, 0);
-        long bytes = share.waiter == null
+        share.isLarge = share.lackedBytes > commandBytesMax;
+        long ordinaryBytes = share.waiter == null
                 ? Math.min(commandBytesMax, FIRST_WAIT_FACTOR * share.lackedBytes)
                 : commandBytesMax;
-        share.waiter = budget.await(share.tenant, bytes, () -> grant(command, share, bytes));
+        long bytes = share.isLarge ? large.capacity() : ordinaryBytes;
+        share.waits = true;
+        share.waiter = budgetOf(share).await(share.tenant, bytes, () -> grant(command, share, bytes));
     }
 
     private synchronized void grant(PendingCommand command, Share share, long bytes) {
         share.bytes = bytes;
+        share.waits = false;
         granted.add(command);
         hasGranted = true;
     }
@@ -141,7 +194,7 @@ final class ValueMemory {
         if (share != null) {
             synchronized (this) {
                 share.ended = true;
-                if (share.waiter != null && !budget.cancel(share.waiter)) {
+                if (share.waiter != null && !(share.waits && budgetOf(share).cancel(share.waiter))) {
                     granted.remove(command);
                 }
                 shrink(share, 0);
@@ -163,15 +216,17 @@ final class ValueMemory {
     }
 
     long usedBytes() {
-        return budget.used();
+        return budget.used() + large.used();
     }
 
     @GuardedBy("this")
     private void shrink(Share share, long bytes) {
         long freed = share.bytes - bytes;
         if (freed > 0) {
+            FairBudget holder = budgetOf(share);
             share.bytes = bytes;
-            budget.release(share.tenant, freed);
+            share.isLarge &= bytes > 0;
+            holder.release(share.tenant, freed);
         }
     }
 }

@@ -38,6 +38,13 @@ final class WaitingCommands {
         }
     }
 
+    /** Ends the claims of a run that writes nothing. Its command keeps its place in its queues. */
+    void unclaim(PendingCommand command) {
+        if (command.waiting) {
+            overlay.unclaim(command, ready);
+        }
+    }
+
     /**
      * Lets a command leave all its queues, and enter them again at the tail, together with those of the keys that it
      * has used. It holds no memory meanwhile, since a command ahead of it may wait for that.

@@ -183,7 +183,7 @@ public final class WriteSequencer {
         this.quickSteps = limits.quickSteps();
         this.proposer = proposer;
         long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
-        this.memory = new ValueMemory(Math.min(valueBytes, bytesMax), state.limits());
+        this.memory = new ValueMemory(Math.min(valueBytes, bytesMax), state.limits(), state.heapBytes());
         this.admission = new Admission(limits, memory);
         this.outbox = new Outbox(admission);
         this.requests = new RequestTable(state, pool, limits.maxRequests());
@@ -283,7 +283,9 @@ public final class WriteSequencer {
             expiry.end();
             sweeper.end();
             for (PendingCommand command : waiting.clear()) {
-                outbox.failed(command, reason);
+                if (command.sequence == 0) { // A write with claims waits although it is proposed.
+                    outbox.failed(command, reason);
+                }
             }
             actions = outbox.take();
         } finally {
@@ -628,6 +630,9 @@ public final class WriteSequencer {
         pending.epoch = requests.epoch();
         users.proposed(pending);
         effects.write().submit();
+        if (pending.claims != null) {
+            return; // It keeps all its keys until it has ended, so no run can depend on it.
+        }
         // If the write has ended by now, it was refused or the state includes it. If it ends right after this check, it
         // is in `completions` and leaves the overlay in the next iteration of `settle`.
         if (!pending.ended) {
@@ -640,6 +645,7 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void release(PendingCommand write) {
         overlay.forget(write);
+        waiting.dequeue(write);
         users.ended(write);
         admission.leave(write);
         write.released = true;
@@ -796,6 +802,9 @@ public final class WriteSequencer {
                 waiting.wake(run.pending);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 conclude(run);
+            }
+            if (run.pending.sequence == 0) {
+                waiting.unclaim(run.pending);
             }
             settle();
             sweeper.sweepSoon(run.prior.pieceGenerations());

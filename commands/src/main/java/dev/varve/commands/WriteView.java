@@ -42,6 +42,15 @@ final class WriteView extends LimitedView {
 
     private static final StoredValue EMPTY = new StoredValue(new byte[0], 0);
 
+    /** The memory of the objects for a changed key or row, until its write is encoded. */
+    private static final int CHANGE_OBJECT_BYTES = 140;
+
+    /** The memory of an open collection. Its decoded head takes about three times its stored size on top. */
+    private static final int OPENED_BYTES = 400;
+
+    /** What the frame of a deadline row takes besides the key. */
+    private static final int DEADLINE_ROW_BYTES = StoreOptions.CHANGE_BYTES + 2 * Long.BYTES + 1;
+
     private final Sender sender;
     private final Times times;
 
@@ -55,6 +64,14 @@ final class WriteView extends LimitedView {
 
     /** What the changed keys take in the write, besides their values. */
     private long keyBytes;
+
+    /** What the deadline rows of the changed keys take in the write. */
+    private long deadlineBytes;
+
+    /** The memory of the {@link #opened} collections, besides what they take in the write. */
+    private long openedBytes;
+
+    private long messageBytes;
 
     /** Null until the first scan. From then on it is told of each changed key. */
     private @Nullable KeyScan scan;
@@ -80,6 +97,12 @@ final class WriteView extends LimitedView {
         long stringBytes() {
             return now != null && now.isString() ? now.length() : 0;
         }
+
+        /** Returns how many deadline rows the change deletes and adds. */
+        int deadlineRows() {
+            long micros = now == null ? 0 : now.deadlineMicros();
+            return micros == formerMicros ? 0 : Long.signum(micros) + Long.signum(formerMicros);
+        }
     }
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
@@ -98,6 +121,9 @@ final class WriteView extends LimitedView {
 
         /** The part of {@link #writtenBytes()} that this collection takes. */
         long countedBytes;
+
+        /** The part of {@link #openedBytes} that this collection takes. */
+        long objectBytes;
 
         Opened(PriorState.Key key) {
             this.name = new HeldKey(key.key);
@@ -125,7 +151,7 @@ final class WriteView extends LimitedView {
             if (!isChanged) {
                 require(Right.Kind.WRITE, name.key);
                 long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
-                changes.put(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
+                set(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
                 isChanged = true;
                 if (scan != null) {
                     scan.changed(name.key, true);
@@ -151,6 +177,13 @@ final class WriteView extends LimitedView {
             long bytes = rows.writeBytes();
             countWritten(bytes - countedBytes);
             countedBytes = bytes;
+            countObjects();
+        }
+
+        void countObjects() {
+            long bytes = OPENED_BYTES + 3L * rows.headBytes() + (long) CHANGE_OBJECT_BYTES * rows.pendingRows();
+            openedBytes += bytes - objectBytes;
+            objectBytes = bytes;
         }
     }
 
@@ -281,13 +314,23 @@ final class WriteView extends LimitedView {
         }
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
         Change change = new Change(before.existed, before.formerMicros, now);
-        keyBytes += changes.put(name, change) == null ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
+        keyBytes += set(name, change) ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
         if (scan != null) {
             scan.changed(name.key, now != null);
         }
         countWritten(change.stringBytes());
-        makeRoom();
-        limits().check("store", writtenBytes());
+        if (writtenBytes() + keyBytes > limits().writeBytesMax()) {
+            prior.grows(); // The encoder refuses any other command, unless it takes changes back.
+        }
+        checkStored();
+    }
+
+    /** Sets the change of a key. Returns whether it is the first one. */
+    private boolean set(HeldKey name, Change change) {
+        Change before = changes.put(name, change);
+        int rows = change.deadlineRows() - (before == null ? 0 : before.deadlineRows());
+        deadlineBytes += (long) rows * (DEADLINE_ROW_BYTES + name.key.length);
+        return before == null;
     }
 
     private boolean hasPassed(long deadlineMicros, long presentMicros) {
@@ -308,7 +351,7 @@ final class WriteView extends LimitedView {
             collection.beforeChange();
             Change before = Objects.requireNonNull(changes.get(collection.name));
             StoredValue now = StoredValue.withoutBytes(present.type(), deadlineMicros);
-            changes.put(collection.name, new Change(before.existed, before.formerMicros, now));
+            set(collection.name, new Change(before.existed, before.formerMicros, now));
             collection.afterChange();
         }
     }
@@ -411,6 +454,8 @@ final class WriteView extends LimitedView {
             prior.count(found, true);
             collection = new Opened(found);
             opened().put(collection.name, collection);
+            collection.countObjects();
+            holdView();
         }
         return collection;
     }
@@ -450,6 +495,7 @@ final class WriteView extends LimitedView {
             large.remove(collection);
         }
         countWritten(-collection.countedBytes);
+        openedBytes -= collection.objectBytes;
     }
 
     /** Deletes the stored rows of a collection that is gone. An emptied one has the deletes among its changes. */
@@ -482,6 +528,12 @@ final class WriteView extends LimitedView {
     }
 
     @Override
+    long overheadBytes() {
+        long objects = (scan == null ? 2L : 3L) * changes.size() / 2 + (deadRows == null ? 0 : deadRows.count());
+        return CHANGE_OBJECT_BYTES * objects + 2 * (keyBytes + deadlineBytes) + openedBytes;
+    }
+
+    @Override
     long deadRowBytes() {
         return deadRows == null ? 0 : deadRows.sizeBytes();
     }
@@ -493,6 +545,8 @@ final class WriteView extends LimitedView {
             throw refusal;
         }
         long bytes = (long) StoreOptions.CHANGE_BYTES + channel.length + message.length;
+        messageBytes += bytes;
+        limits().check("publish", messageBytes); // Each node holds the messages of a write at once.
         prior.spend(1, bytes);
         messages = with(messages, new Message(channel, message, sharded));
         countWritten(bytes);
@@ -588,6 +642,15 @@ final class WriteView extends LimitedView {
         if (opened != null && onlyRemoves()) {
             CollectionChanges.of(batch).markShrinking();
         }
+        if (prior.isLarge()) { // Makes room for the encoded write.
+            changes.clear();
+            opened = null;
+        }
+    }
+
+    /** Returns what the deadline rows take in the write. */
+    long deadlineBytes() {
+        return deadlineBytes;
     }
 
     /** Returns whether the write puts a head, removes members and adds nothing, so that a full disk can take it. */

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param sentinelName the name by which clients ask {@code SENTINEL} for the leader
  * @param databases the number of databases, 1 to 16
  * @param scriptTimeLimit how long a script may compute
- * @param scriptMemoryBytes how much memory a script may allocate
+ * @param scriptMemoryBytes how much memory a script may allocate; 0 to follow the size of the heap
  */
 public record RespOptions(
         @Nullable String advertised,
@@ -21,8 +21,7 @@ public record RespOptions(
         Duration scriptTimeLimit,
         long scriptMemoryBytes) {
 
-    public static final RespOptions DEFAULT =
-            new RespOptions(null, "varve", Database.COUNT, Duration.ofSeconds(30), 64L << 20);
+    public static final RespOptions DEFAULT = new RespOptions(null, "varve", Database.COUNT, Duration.ofSeconds(30), 0);
 
     public RespOptions {
         ServerOptions.checkAdvertised("--advertise-resp", advertised);

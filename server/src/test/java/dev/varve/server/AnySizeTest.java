@@ -12,6 +12,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.CallKind;
@@ -147,6 +148,53 @@ class AnySizeTest {
                 .forEach(step -> assertThat(call(redis, step[0])).as(step[0]).isEqualTo(step[1]));
     }
 
+    /** Each script and the transaction pass a limit of a request: for keys, stored bytes or read bytes. */
+    private static void checkScripts(RedisSocket redis) throws IOException {
+        String each =
+                "for i = 1, " + MEMBERS + " do %s end return redis.call('EXISTS', 'job:1', 'job:" + MEMBERS + "')";
+        String set = "redis.call('SET', 'job:' .. i, ('x'):rep(100), 'EX', 10000) redis.call('SADD', 'tag', i)";
+        String read = "assert(#redis.call('GET', 'job:' .. i) == 100)";
+        String drain = "redis.call('DEL', 'job:' .. i, 'job:' .. i .. ':logs') redis.call('SREM', 'tag', i)";
+        assertThat(redis.call("EVAL", each.formatted(set), "0")).startsWith(":2");
+        assertThat(redis.call("EVAL", each.formatted(read), "0")).startsWith(":2");
+        assertThat(redis.call("EVAL", each.formatted(drain), "0")).startsWith(":0");
+        assertThat(call(redis, "EXISTS tag")).isEqualTo(":0");
+
+        List.of("MULTI", "SETRANGE s1 30000 a", "SETRANGE s2 30000 b", "HSET s3 f v")
+                .forEach(line -> call(redis, line));
+        assertThat(call(redis, "EXEC")).isEqualTo("*3 :30001 :30001 :1");
+        assertThat(call(redis, "GETRANGE s2 30000 -1")).isEqualTo("$1 b");
+    }
+
+    @Test
+    void scriptsAndTransactionsPassTheLimitsOfARequest() throws IOException {
+        try (VarveServer server = start(new SimulatedFileSystem());
+                RedisSocket redis = connect(server)) {
+            checkScripts(redis);
+        }
+    }
+
+    @Test
+    void aLargeScriptIsRefusedBelowLevel6() throws IOException {
+        ServerOptions options = ServerOptions.builder(DATA)
+                .http("127.0.0.1", 0)
+                .resp(ANY_PORT)
+                .store(SMALL)
+                .maxLevel(ClusterLevel.REDIS)
+                .build();
+        try (VarveServer server = VarveServer.start(options, environment(new SimulatedFileSystem()));
+                RedisSocket redis = connect(server)) {
+            String script = "for i = 1, ARGV[1] do redis.call('SET', 'k' .. i, ('x'):rep(1000)) end return 1";
+
+            assertThat(redis.call("EVAL", script, "0", "40"))
+                    .contains("--max-batch-bytes", "--max-level 5")
+                    .doesNotContain("parts");
+            assertThat(call(redis, "EXISTS k1")).isEqualTo(":0");
+            assertThat(redis.call("EVAL", script, "0", "30")).startsWith(":1");
+            assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
+        }
+    }
+
     @Test
     void eachCommandWorksBeyondTheLimitOfABatch() throws IOException {
         try (VarveServer server = start(new SimulatedFileSystem());
@@ -175,6 +223,7 @@ class AnySizeTest {
                 HttpCluster.until(
                         "the level rises", () -> call(redis, "SADD level a").startsWith(":"));
                 checkAllCommands(redis);
+                checkScripts(redis);
             }
         }
     }

@@ -48,10 +48,10 @@ final class RedisSettings {
     @Option(
             names = "--script-memory-limit",
             paramLabel = "SIZE",
-            defaultValue = "64MiB",
             converter = Sizes.class,
-            description = "How much memory a Lua script can allocate. Default: ${DEFAULT-VALUE}.")
-    private long scriptMemory;
+            description = "How much memory a Lua script can allocate, at most a third of the heap."
+                    + " Default: a quarter of the heap, from 64MiB to 1GiB.")
+    private @Nullable Long scriptMemory;
 
     RespOptions options() {
         return new RespOptions(
@@ -60,6 +60,8 @@ final class RedisSettings {
                 databases,
                 Usage.unlessWithin(
                         "--script-time-limit", scriptTime, Duration.ofMillis(1), SCRIPT_TIME_MAX, Durations::show),
-                Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show));
+                scriptMemory == null
+                        ? 0
+                        : Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show));
     }
 }

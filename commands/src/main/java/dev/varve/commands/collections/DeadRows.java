@@ -47,6 +47,11 @@ public final class DeadRows {
         return changes.sizeBytes();
     }
 
+    /** Returns the number of deletes. */
+    public int count() {
+        return changes.count();
+    }
+
     public void addTo(WriteBatch batch) {
         if (!changes.isEmpty()) {
             changes.addTo(CollectionChanges.of(batch));

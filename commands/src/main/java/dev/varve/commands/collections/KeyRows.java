@@ -435,7 +435,8 @@ public final class KeyRows implements Rows {
         listedBytes = 0;
     }
 
-    private int headBytes() {
+    /** Returns the size of the head. */
+    public int headBytes() {
         return Head.length(count, sizeBytes, fields) + listedBytes;
     }
 
@@ -464,6 +465,11 @@ public final class KeyRows implements Rows {
     /** Returns how many of these bytes could leave the write as pieces. */
     public long pendingBytes() {
         return outer == null ? 0 : outer.pendingBytes();
+    }
+
+    /** Returns how many changes of rows are in memory. */
+    public int pendingRows() {
+        return outer == null ? 0 : outer.pendingRows();
     }
 
     /** Returns whether the command has written pieces of this collection. */

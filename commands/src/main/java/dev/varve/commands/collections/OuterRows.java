@@ -188,6 +188,11 @@ final class OuterRows {
         return changes.sizeBytes();
     }
 
+    /** Returns the number of changes that are in no piece. */
+    int pendingRows() {
+        return changes.count();
+    }
+
     long sizeBytes() {
         return changes.sizeBytes() + (trims == null ? 0 : trims.sizeBytes());
     }

@@ -55,6 +55,11 @@ public final class RowChanges {
         return sizeBytes;
     }
 
+    /** Returns the number of changed rows and deleted ranges. */
+    int count() {
+        return rows.size() + ranges.size();
+    }
+
     public boolean isEmpty() {
         return rows.isEmpty() && ranges.isEmpty();
     }

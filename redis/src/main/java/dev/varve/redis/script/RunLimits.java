@@ -147,7 +147,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
         long limit = scripts.memoryLimitBytes();
         if (bytes > limit) {
             throw exceeded("the script would allocate more than the limit of " + limit
-                    + " bytes of memory (--script-memory-limit)");
+                    + " bytes of memory (--script-memory-limit, and a third of the heap that --memory sets)");
         } else if (bytes <= FREE_BYTES || hasReserve) {
             return hasReserve ? limit : Math.min(limit, FREE_BYTES);
         }

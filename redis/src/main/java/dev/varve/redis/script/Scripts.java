@@ -32,6 +32,8 @@ public final class Scripts implements EncodedOperation.Decoder {
     public static final int STACK_BYTES = Chunk.STACK_BYTES;
 
     private static final long CACHE_BYTES = 16L << 20;
+    private static final long DEFAULT_MEMORY_BYTES_MIN = 64L << 20;
+    private static final long DEFAULT_MEMORY_BYTES_MAX = 1L << 30;
 
     /** More text, of one script or of one transaction, is compiled by a thread of the read pool. */
     public static final int AT_ONCE_BYTES_MAX = 64 << 10;
@@ -60,7 +62,8 @@ public final class Scripts implements EncodedOperation.Decoder {
      * What scripts may use.
      *
      * @param timeLimit how much processor time a script, or all scripts of a transaction, may take
-     * @param memoryBytes how much a script may allocate; at most a third of the heap is allowed
+     * @param memoryBytes how much a script may allocate; at most a third of the heap is allowed. 0 stands for a
+     *     quarter of the heap, from 64 MiB to 1 GiB
      * @param readThreads the size of the read pool, of which scripts use half
      * @param heapBytes the size of the heap. The cache, and the memory that running scripts share, take a 16th each
      */
@@ -269,7 +272,10 @@ public final class Scripts implements EncodedOperation.Decoder {
     }
 
     long memoryLimitBytes() {
-        return Math.min(limits.memoryBytes, limits.heapBytes / 3);
+        long wanted = limits.memoryBytes == 0
+                ? Math.clamp(limits.heapBytes / 4, DEFAULT_MEMORY_BYTES_MIN, DEFAULT_MEMORY_BYTES_MAX)
+                : limits.memoryBytes;
+        return Math.min(wanted, limits.heapBytes / 3);
     }
 
     ScriptMemory memory() {
