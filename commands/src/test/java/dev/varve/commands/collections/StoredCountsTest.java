@@ -184,7 +184,6 @@ final class StoredCountsTest {
 
     @Test
     void replacedRowsAndDeletesOfAbsentRowsChangeNoCount() {
-        store.flush();
         steps("a", ANN, ROWS);
         put("a", 100, 50);
         write(changes -> changes.deleteRow(row("a", 777)));

@@ -459,6 +459,7 @@ public final class StateMachine implements Closeable {
 
     /** Adds a listener unless it is known. Returns the revision after which it learns of every change of rows. */
     public long listenToRows(RowListener listener) {
+        versions.openRowTables();
         return applier.listenToRows(listener);
     }
 

@@ -89,6 +89,17 @@ public final class TableReader implements Closeable {
         return name;
     }
 
+    /** Opens the table if it has rows of collections, so that resident lookups can read it. */
+    public void openForRows() {
+        try {
+            if (IndexKey.isRow(info.largestKey(), info.largestKey().length)) {
+                var _ = load();
+            }
+        } catch (IOException e) {
+            // The next reader tries again, and reports the failure.
+        }
+    }
+
     private OpenTable load() throws IOException {
         OpenTable done = loaded;
         if (done != null) {

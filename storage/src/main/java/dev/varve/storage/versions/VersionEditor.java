@@ -103,7 +103,12 @@ public final class VersionEditor {
             if (keepsLog) {
                 obsolete = withLogBegin(edits, checkpoint, obsolete);
             }
-            append(edits, obsolete, disposal -> versions.flushed(frozen, reader, disposal));
+            append(edits, obsolete, disposal -> {
+                if (reader != null) {
+                    versions.prepare(reader);
+                }
+                versions.flushed(frozen, reader, disposal);
+            });
         });
     }
 
@@ -170,17 +175,17 @@ public final class VersionEditor {
             }
             List<TableReader> old = readers(inputs);
             List<TableReader> added = result.tables().stream().map(tables).toList();
-            append(
-                    edits,
-                    obsolete,
-                    disposal -> versions.replaced(
-                            tables -> level == 0
-                                    ? tables.withGathered(Set.copyOf(old), added)
-                                    : tables.with(Set.copyOf(old), added, level),
-                            () -> {
-                                old.forEach(this::remove);
-                                disposal.run();
-                            }));
+            append(edits, obsolete, disposal -> {
+                added.forEach(versions::prepare);
+                versions.replaced(
+                        tables -> level == 0
+                                ? tables.withGathered(Set.copyOf(old), added)
+                                : tables.with(Set.copyOf(old), added, level),
+                        () -> {
+                            old.forEach(this::remove);
+                            disposal.run();
+                        });
+            });
         });
     }
 

@@ -50,6 +50,7 @@ public final class VersionSet {
     private final ObjectPool<RangeWalk> walks = new ObjectPool<>(() -> RangeWalk.NONE);
 
     private volatile Version current;
+    private volatile boolean opensRowTables;
 
     /**
      * A version that is no longer the current one.
@@ -180,6 +181,18 @@ public final class VersionSet {
     RangeWalk resume(Version version) {
         RangeWalk walk = walks.take();
         return version.equals(walk.version()) ? walk : RangeWalk.NONE;
+    }
+
+    /** From now on, new tables with rows are opened before readers get them. A {@link RowListener} opens none. */
+    public void openRowTables() {
+        opensRowTables = true;
+    }
+
+    /** Called before a new table joins a version. */
+    void prepare(TableReader table) {
+        if (opensRowTables) {
+            table.openForRows();
+        }
     }
 
     /** Parks an iteration. */
