@@ -304,6 +304,9 @@ final class Run {
         if (needsParts(changes, view)) {
             prior.requireLevel(ClusterLevel.LARGE_WRITES);
             CollectionChanges.of(changes).writeInParts(view.deadlineBytes() + (row == null ? 0 : row.value().length));
+            if (command.changes().isEmpty()) { // The view has each key once.
+                CollectionChanges.of(changes).markDistinct();
+            }
         }
         if (prior.isLarge()) {
             view.holdView();

@@ -687,6 +687,9 @@ final class WriteView extends LimitedView {
     }
 
     private void add(WriteBatch batch, HeldKey name, Change change) {
+        if (prior.isLarge()) {
+            prior.spend(1, 0); // The client learns that the write advances.
+        }
         byte[] key = name.key;
         StoredValue now = now(name, change);
         long deadline = now == null ? 0 : now.deadlineMicros();

@@ -30,6 +30,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -199,6 +200,22 @@ final class LargeRunTest implements Proposer {
 
         assertThat(exists(job(0)) || exists(job(KEYS - 1))).isFalse();
         assertThat(levels).containsExactly(ClusterLevel.LARGE_WRITES);
+    }
+
+    @Test
+    void theLastChangeOfEachKeyCountsAlsoAroundARangeDelete() {
+        KeyRange range = KeyRange.closed(job(0), job(9));
+        revision(script(view -> {
+            view.put(job(0), bytes("removed with the range"), 0);
+            view.deleteKeys(range);
+            view.put(job(1), bytes("kept"), 0);
+            view.put(job(10), bytes("deleted"), 0);
+            deleteJobs(view, 10, KEYS);
+            view.put(job(11), bytes("set again"), 0);
+        }));
+
+        assertThat(levels).containsExactly(ClusterLevel.LARGE_WRITES);
+        assertThat(IntStream.range(0, KEYS).filter(i -> exists(job(i)))).containsExactly(1, 11);
     }
 
     @Test

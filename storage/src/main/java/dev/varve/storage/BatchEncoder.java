@@ -54,7 +54,8 @@ final class BatchEncoder {
                     options.maxBatchBytes(),
                     "maxBatchBytes");
         }
-        List<Mutation> effective = mutations.size() == 1 ? mutations : effective(mutations);
+        boolean distinct = mutations.size() == 1 || (collections != null && collections.isDistinct());
+        List<Mutation> effective = distinct ? mutations : effective(mutations);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
         boolean first = true;
         for (int i = 0; i < effective.size(); i++) {

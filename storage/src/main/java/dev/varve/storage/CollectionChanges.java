@@ -37,6 +37,7 @@ public final class CollectionChanges {
 
     private long sizeBytes;
     private boolean shrinks;
+    private boolean distinct;
 
     /** The size of the frames that the server adds to a write in parts; negative if the write is one record. */
     private long bytesBesideParts = -1;
@@ -133,6 +134,14 @@ public final class CollectionChanges {
         bytesBesideParts = furtherBytes;
     }
 
+    /**
+     * Promises that the batch changes each key once, and has its range deletes first. Its changes then keep their
+     * order, since sorting a million keys takes seconds.
+     */
+    public void markDistinct() {
+        distinct = true;
+    }
+
     /** Returns how much a batch counts against {@link StoreOptions#maxBatchBytes}; 0 if it is a single change. */
     public static long limitedBytes(WriteBatch batch) {
         return BatchEncoder.limitedBytes(batch);
@@ -178,6 +187,10 @@ public final class CollectionChanges {
 
     boolean isEmpty() {
         return size() == 0;
+    }
+
+    boolean isDistinct() {
+        return distinct;
     }
 
     boolean isInParts() {

@@ -113,7 +113,10 @@ class LargeWriteTest {
             assertThat(write(store, small("z"))).isEqualTo(3);
 
             Log log = store.state().log();
-            assertThat(store.state().partSteps()).as("two for each part").isEqualTo(2 * (log.lastIndex() - 4));
+            assertThat(log.partForces())
+                    .as("when an eighth of a segment is written")
+                    .isEqualTo(1);
+            assertThat(store.state().partSteps()).as("and two for each part").isEqualTo(1 + 2 * (log.lastIndex() - 4));
             assertThat(log.lastIndex()).isGreaterThan(10);
             for (long index = 1; index <= log.lastIndex(); index++) {
                 assertThat(Objects.requireNonNull(log.entry(index)).payload().limit())

@@ -316,9 +316,9 @@ public final class StateMachine implements Closeable {
         return applier.isWithinWrite();
     }
 
-    /** See {@link Applier#partSteps}. */
+    /** See {@link Applier#partSteps}. On a single node it also grows while the parts are written. */
     public long partSteps() {
-        return applier.partSteps();
+        return applier.partSteps() + log.partForces();
     }
 
     /** See {@link Applier#abandonOpenWrite}. */

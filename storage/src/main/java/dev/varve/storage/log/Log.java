@@ -136,6 +136,11 @@ public final class Log implements Closeable {
         return writer.diskWaits();
     }
 
+    /** Returns a number that grows while a single node writes the parts of a large write to its disk. */
+    public long partForces() {
+        return writer.partForces();
+    }
+
     LogWriter writer() {
         return writer;
     }

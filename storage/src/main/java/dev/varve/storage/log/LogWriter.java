@@ -19,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -87,6 +88,9 @@ final class LogWriter {
 
     /** The usual size of a group that is fsynced. Guarded by the commit lock. */
     private long usualBytes;
+
+    /** How often parts were fsynced before the end of their batch. */
+    private final AtomicLong partForces = new AtomicLong();
 
     private final WaitLog diskWaits = new WaitLog();
     private final PatientWriter patient = new PatientWriter();
@@ -467,6 +471,10 @@ final class LogWriter {
                     segment.writeAhead();
                 }
                 written = segment;
+                if (force && run.part != null && isForceDue()) { // One long fsync would look like a stalled disk.
+                    force(segment, 0, 0);
+                    partForces.incrementAndGet();
+                }
                 if (run.seals) {
                     force(segment, writes, batch.bytes);
                     segment.file().truncate(end); // Only now: a truncated file without a seal counts as damaged.
@@ -483,6 +491,10 @@ final class LogWriter {
                 diskWaits.end(ticker.nanos());
             }
         }
+    }
+
+    long partForces() {
+        return partForces.get();
     }
 
     WaitLog diskWaits() {
