@@ -152,6 +152,7 @@ final class WriteView extends LimitedView {
                 require(Right.Kind.WRITE, name.key);
                 long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
                 set(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
+                keyBytes += StoreOptions.CHANGE_BYTES; // The rows count the key and the head.
                 isChanged = true;
                 if (scan != null) {
                     scan.changed(name.key, true);

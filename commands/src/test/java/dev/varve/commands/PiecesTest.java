@@ -51,6 +51,7 @@ final class PiecesTest {
     private static final byte[] B = {1};
     private static final byte[] C = {-1};
     private static final Thresholds PIECES = RandomSteps.TINY.withPieces(90, 70);
+    private static final int BATCH_BYTES = 8 << 10;
 
     private final List<Node> nodes = new ArrayList<>();
 
@@ -72,7 +73,7 @@ final class PiecesTest {
 
     /** A sequencer on a real store. One thread commits the writes. */
     private final class Node implements Proposer {
-        final Store store = Store.open(directory.resolve("node" + nodes.size()), StoreOptions.defaults());
+        final Store store;
         final ExecutorService committer = Executors.newSingleThreadExecutor();
         final ExecutorService pool = Executors.newCachedThreadPool();
         final AtomicInteger pieces = new AtomicInteger();
@@ -84,6 +85,11 @@ final class PiecesTest {
         volatile Runnable afterCommit = () -> {};
 
         Node(Thresholds thresholds) {
+            this(thresholds, StoreOptions.defaults());
+        }
+
+        Node(Thresholds thresholds, StoreOptions options) {
+            store = Store.open(directory.resolve("node" + nodes.size()), options);
             Users users = new Users(store.state(), () -> 0, Runnable::run);
             StoredState state = new StoredState(store, users, OverdueKeys.ofMember(store), thresholds);
             sequencer = new WriteSequencer(state, this, pool, SequencerLimits.defaults());
@@ -97,6 +103,7 @@ final class PiecesTest {
                     && batch.mutations().isEmpty()) {
                 beforePiece.accept(pieces.incrementAndGet());
             }
+            var _ = store.writer().encode(batch); // Refuses a batch that is too large.
             return () -> committer.execute(() -> {
                 long revision = store.write(batch, Durability.ACCEPTED);
                 afterCommit.run();
@@ -332,6 +339,46 @@ final class PiecesTest {
         assertThat(node.patch(A)).isNotZero();
         node.write(step(view -> Objects.requireNonNull(view.rows(A)).delete(new byte[] {1})));
         assertThat(node.patch(A)).isZero();
+    }
+
+    private Node withSmallBatches() {
+        Node node = new Node(
+                RandomSteps.TINY,
+                StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES).withMaxBatchBytes(BATCH_BYTES));
+        node.write(fill(A));
+        return node;
+    }
+
+    private static Command put(int... lengths) {
+        return step(view -> {
+            for (int i = 0; i < lengths.length; i++) {
+                Objects.requireNonNull(view.rows(A)).put(new byte[] {(byte) i}, new byte[lengths[i]]);
+            }
+        });
+    }
+
+    @Test
+    void noSizeIsTooLargeForOneBatchAndTooSmallForPieces() {
+        Node node = withSmallBatches();
+        for (int length = BATCH_BYTES / 2 - 200; length <= BATCH_BYTES / 2; length++) {
+            node.write(put(BATCH_BYTES / 2, length));
+        }
+        assertThat(node.pieces).hasPositiveValue();
+    }
+
+    @Test
+    void aRowThatFillsABatchIsFolded() {
+        Node node = withSmallBatches();
+        int length = BATCH_BYTES - StoreOptions.CHANGE_BYTES - 20;
+        node.write(put(length - 1));
+        node.write(put(length)); // The run folds the first patch, and the sweeper the second one.
+        StoredContents patched = node.stored();
+        assertThat(patched.strayRows()).isPositive();
+
+        node.sequencer.sweeper().start();
+        node.awaitSweep();
+
+        assertThat(node.stored().keys()).isEqualTo(patched.keys());
     }
 
     @Test

@@ -52,14 +52,20 @@ public final class Patch {
         return rows.scan(own.start(), own.end(), false, (_, _, _) -> false);
     }
 
-    /** Returns the write that folds the first rows, of about so many bytes. It is empty if no row is left. */
+    /**
+     * Returns the write that folds the first rows, of about so many bytes. It is empty if no row is left. A larger row
+     * may fill a batch, so one write copies it, and the next one deletes it from the patch.
+     */
     public RowChanges nextFold(RowSource rows, int bytes) {
         RowChanges fold = new RowChanges();
         byte[] last = read(rows, base.start(), base.end(), false, bytes, fold);
-        if (!fold.isEmpty()) {
-            fold.deleteRange(own.start(), last == null ? own.end() : KeyRange.successor(place(last)));
+        boolean isLarge = fold.count() == 1 && fold.sizeBytes() > bytes;
+        if (fold.isEmpty() || (isLarge && !fold.isAppliedTo(rows))) {
+            return fold;
         }
-        return fold;
+        RowChanges write = isLarge ? new RowChanges() : fold;
+        write.deleteRange(own.start(), last == null ? own.end() : KeyRange.successor(place(last)));
+        return write;
     }
 
     /**

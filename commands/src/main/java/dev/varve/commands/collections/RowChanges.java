@@ -145,6 +145,14 @@ public final class RowChanges {
         rows.subMap(from, to).forEach((rowKey, change) -> action.accept(rowKey, change.value));
     }
 
+    /** Returns whether some rows have all changes of single rows already. */
+    boolean isAppliedTo(RowSource source) {
+        return rows.entrySet().stream().allMatch(change -> {
+            Stored row = source.row(change.getKey(), true);
+            return Arrays.equals(change.getValue().value, row == null ? null : row.value());
+        });
+    }
+
     /** Passes on these changes in parts of a size. Written in that order, the parts have the same effect. */
     void split(int partBytes, Consumer<RowChanges> action) {
         RowChanges part = new RowChanges();
