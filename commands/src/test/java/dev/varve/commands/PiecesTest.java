@@ -183,7 +183,7 @@ final class PiecesTest {
     private static Command change(int value) {
         return step(view -> {
             Rows rows = Objects.requireNonNull(view.rows(A));
-            for (byte i = 0; i < 12; i += 2) {
+            for (byte i = 0; i < 12; i = (byte) (i + 2)) {
                 rows.delete(new byte[] {i});
                 rows.put(new byte[] {(byte) (i + 1)}, new byte[] {(byte) value});
             }
