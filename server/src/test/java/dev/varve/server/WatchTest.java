@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.RawClient.Answer;
+import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -16,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -143,6 +145,49 @@ class WatchTest {
             assertThat(late.write()).isEqualTo(line);
             assertThat(late.write()).contains("b/next");
         }
+    }
+
+    @Test
+    void aWriteInPiecesIsOneLineAndItsFoldIsNone() throws IOException {
+        VarveServer running = VarveServer.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .store(StoreOptions.defaults().withMaxValueBytes(8 * KIB).withMaxBatchBytes(8 * KIB))
+                .build());
+        server = running;
+        Store store = running.store();
+        try (RedisSocket redis =
+                new RedisSocket(Objects.requireNonNull(running.respAddress()).getPort())) {
+            for (int i = 0; i < 10; i++) {
+                redis.call(("RPUSH old" + " a b".repeat(50)).split(" "));
+            }
+            long before = store.revision();
+            try (WatchClient live = new WatchClient(running.httpAddress(), "?types=true")) {
+                assertThat(live.line()).doesNotContain("changes");
+                assertThat(redis.call("RENAME", "old", "new")).startsWith("+OK");
+                assertThat(redis.call("LREM", "new", "0", "a")).startsWith(":500");
+                assertThat(redis.call("LREM", "new", "400", "b")).startsWith(":400"); // Folds the first patch.
+                assertThat(redis.call("SET", "end", "1")).startsWith("+OK");
+                assertThat(store.revision() - before).as("writes").isGreaterThan(30);
+
+                try (WatchClient late =
+                        new WatchClient(running.httpAddress(), "?types=true&after=" + token(store, before))) {
+                    for (WatchClient watch : List.of(live, late)) {
+                        assertThat(watch.write())
+                                .endsWith(changes("{'put':{'key':'new','type':'list','size':1000}},"
+                                        + "{'delete':{'key':'old'}}"));
+                        assertThat(watch.write()).endsWith(changes("{'put':{'key':'new','type':'list','size':500}}"));
+                        assertThat(watch.write()).endsWith(changes("{'put':{'key':'new','type':'list','size':100}}"));
+                        assertThat(watch.write()).endsWith(changes("{'put':{'key':'end','value':'1'}}"));
+                    }
+                }
+            }
+        }
+    }
+
+    /** Returns the end of a line with these changes. */
+    private static String changes(String json) {
+        return ("'changes':[" + json + "]}").replace('\'', '"');
     }
 
     @Test
