@@ -54,6 +54,7 @@ final class WriteStores030 extends WriteStores020 {
         new WriteStores030(arguments[0], port, List.of("n1", "n2", "n3")).write(target.resolve("cluster.zip"));
         new WriteStores030(arguments[0], port, single).writeRepository(target.resolve("repository.zip"));
         WriteEmbedded020.write(target.resolve("embedded.zip"), WriteEmbedded030.class);
+        WriteRanks030.main(new String[] {target.toString()});
     }
 
     /** Writes every type into two databases, and returns clients that go on changing these keys until the kill. */
