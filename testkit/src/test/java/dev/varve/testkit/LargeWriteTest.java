@@ -14,10 +14,14 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
@@ -27,6 +31,7 @@ import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -359,6 +364,50 @@ class LargeWriteTest {
             assertThat(changes(member.store(), 0)).containsExactly(4);
             assertThat(member.state().lastCheckpoint().appliedIndex()).isEqualTo(6);
             assertThat(member.state().lastCheckpoint().configurationIndex()).isEqualTo(4);
+        }
+    }
+
+    @Test
+    void aMemberThatHasFlushedHalfOfAWriteGivesNoBackupUntilItHasTheRest() throws IOException {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 6000; i++) {
+            batch.put(bytes("k" + i), bytes("v"));
+        }
+        SimulatedDisk killed;
+        try (MemberStore member = MemberStore.open(machine.environment(), MEMBER)) {
+            configure(member, 1, "a");
+            appendAll(member, 1, threeParts(member, batch));
+            killed = machine.files().disk().copy();
+        }
+
+        SimulatedEnvironment after = SimulatedEnvironment.on(new SimulatedFileSystem(killed), 2);
+        try (MemberStore member = MemberStore.open(after.environment(), MEMBER)) {
+            assertThatThrownBy(() -> member.state().hold("backup", true).close())
+                    .hasMessageContaining("only a part of a write");
+
+            replay(member);
+            try (HeldFiles backup = member.state().hold("backup", true)) {
+                assertThat(backup.contents().state().madeCheckpoint().revision())
+                        .isEqualTo(1);
+            }
+        }
+    }
+
+    @Test
+    void noEntryForTheTimeIsDueBetweenParts() throws IOException {
+        try (MemberStore member = MemberStore.open(machine.environment(), MEMBER)) {
+            FrameEncoder user = ClusterLevel.row(ClusterLevel.LARGE_WRITES)
+                    .add(FrameKind.PUT, false, Frames.SYSTEM, new byte[] {3, 'u'}, bytes("user"));
+            append(member, RecordType.WRITES, 1, user.payload());
+            List<ByteBuffer> records = threeParts(member, small("large"));
+            member.state().log().clock().lead();
+            machine.clock().advance(Duration.ofMinutes(2));
+            assertThat(ClusterTime.isDue(member.state())).isTrue();
+
+            appendAll(member, 1, records.subList(0, 1));
+            machine.clock().advance(Duration.ofMinutes(2));
+
+            assertThat(ClusterTime.isDue(member.state())).isFalse();
         }
     }
 

@@ -85,12 +85,15 @@ public final class ClusterTime {
 
     /**
      * Returns whether the log should get an entry that holds only the time: nobody has written for a minute, and
-     * something may expire. Otherwise a node that restarts would be behind by the time without writes. May read from
-     * disk.
+     * something may expire. Otherwise a node that restarts would be behind by the time without writes. Such an entry
+     * would make the parts of an open write void. May read from disk.
      */
     public static boolean isDue(StateMachine state) {
         long age = state.log().clock().micros() - state.log().state().timeMicros();
-        return age >= ENTRY_MICROS && state.clusterLevel() >= ClusterLevel.USERS && mayExpire(state);
+        return age >= ENTRY_MICROS
+                && !state.isWithinWrite()
+                && state.clusterLevel() >= ClusterLevel.USERS
+                && mayExpire(state);
     }
 
     /** Returns whether there are users, whose secrets may expire, or keys with a deadline. */

@@ -61,7 +61,19 @@ final class StateCopies {
         return applier.betweenEntries(() -> {
             applier.freeze();
             flusher.awaitFlushed();
-            return upkeep.background().editor().pin();
+            return whole(upkeep.background().editor().pin());
         });
+    }
+
+    /** A member has such a half after a restart, or from the leader's checkpoint, until Raft gives it the entry. */
+    private static VersionEditor.Pinned whole(VersionEditor.Pinned pinned) throws IOException {
+        ReplayStart checkpoint = pinned.state().replayStart();
+        if (checkpoint != null
+                && pinned.state().tables().stream().anyMatch(table -> table.maxRevision() > checkpoint.revision())) {
+            pinned.close();
+            throw new IOException(
+                    "this node has only a part of a write; use another node, or wait until it has caught up");
+        }
+        return pinned;
     }
 }
