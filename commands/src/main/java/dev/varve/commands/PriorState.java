@@ -308,7 +308,7 @@ final class PriorState implements ReadCosts {
                     StoreException.Kind.TOO_LARGE,
                     "the write uses more than " + (FREE_KEYS + claimsMax) + " keys that it does not name, which is"
                             + " the limit for --max-batch-bytes "
-                            + state.limits().writeBytesMax() + "; send it in parts");
+                            + state.limits().writeBytesMax() + "; raise that limit");
         }
         hold(readBytes);
         lastKey = key;
@@ -820,7 +820,7 @@ final class PriorState implements ReadCosts {
         return new StoreException(
                 StoreException.Kind.TOO_LARGE,
                 "the script or transaction needs more than the limit of " + bytesMax
-                        + " bytes of memory for its keys and changes; nothing was written. "
+                        + " bytes of memory for its keys, changes and reply; nothing was written. "
                         + (bytesMax < ValueMemory.LARGE_BYTES_MAX
                                 ? "Start the server with a larger --memory"
                                 : "No --memory raises this limit further"));

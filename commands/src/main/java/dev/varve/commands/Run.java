@@ -31,6 +31,9 @@ final class Run {
     /** Lets the largest value be the result of one of several operations. */
     private static final int RESULTS_MARGIN_BYTES = 1 << 20;
 
+    /** The results of a forwarded command are copied into a message, and then into its frame. */
+    private static final int RESULT_COPIES = 2;
+
     final PendingCommand pending;
     final PriorState prior;
 
@@ -258,10 +261,14 @@ final class Run {
             }
             results.add(result);
             resultBytes += result.value() == null ? 0 : result.value().length;
-            state.limits().check("return", resultBytes);
+            prior.check("return", resultBytes);
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
-        state.limits().check("return", resultBytes + overhead);
+        state.limits().check("return", overhead); // A node of 0.3.0 takes no larger message.
+        prior.check("return", resultBytes + overhead);
+        if (resultBytes > state.limits().writeBytesMax()) {
+            view.hold(RESULT_COPIES * resultBytes);
+        }
         if (resultBytes > command.resultBytesMax()) {
             encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
         } else {

@@ -278,6 +278,47 @@ final class LargeRunTest implements Proposer {
         }
     }
 
+    private record Reply(int length, boolean isInPipeline) implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of(job(0));
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            view.delete(job(0));
+            view.hold(length);
+            return new Result(null, 0, new byte[length]);
+        }
+
+        @Override
+        public ThreadShare share() {
+            return SCRIPTS;
+        }
+
+        @Override
+        public byte[] encode() {
+            throw new UnsupportedOperationException();
+        }
+    }
+
+    @Test
+    void aReplyMayExceedABatchIfItsCopiesFitTheMemory() {
+        assertThat(refusal(submit(Commands.transact(new Reply(BATCH_BYTES + 1, true)))))
+                .contains("--max-batch-bytes");
+        assertThat(refusal(submit(Commands.transact(new Reply(RUN_BYTES / 2, false)))))
+                .contains("--memory");
+
+        CompletableFuture<Outcome> outcome = submit(Commands.transact(new Reply(RUN_BYTES / 4, false)));
+
+        revision(outcome);
+        assertThat(((Outcome.Committed) outcome.join()).results().getFirst().value())
+                .hasSize(RUN_BYTES / 4);
+        assertThat(exists(job(0))).isFalse();
+        assertThat(levels).isEmpty();
+    }
+
     @Test
     void withoutTheLevelAndInAPipelineTheLimitOfABatchHolds() {
         Consumer<KeyView> drain = view -> deleteJobs(view, 0, KEYS);

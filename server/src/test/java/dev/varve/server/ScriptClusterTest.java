@@ -3,6 +3,7 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -122,6 +123,36 @@ class ScriptClusterTest {
 
                 assertThat(List.of(here.reply(), forwarded.reply())).containsExactlyInAnyOrder(":1", ":2");
                 assertThat(other.call("GET", "n")).isEqualTo("$1 2");
+            }
+        }
+    }
+
+    /** Laravel's queue moves its due jobs in this way, and would stick for ever if the reply were refused. */
+    @Test
+    void aScriptReturnsMoreThanABatchThroughAFollower() throws Exception {
+        String move = "local due = redis.call('zrangebyscore', KEYS[1], '-inf', ARGV[1])"
+                + " redis.call('zremrangebyrank', KEYS[1], 0, #due - 1)"
+                + " for i = 1, #due do redis.call('rpush', KEYS[2], i) end return due";
+        int jobs = 10;
+        String payload = "x".repeat(30_000);
+        StoreOptions small = StoreOptions.defaults().withMaxValueBytes(64 << 10).withMaxBatchBytes(64 << 10);
+        ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
+        try (HttpCluster cluster =
+                new HttpCluster(directory, options -> options.resp(free).store(small))) {
+            cluster.startAll();
+            String follower = cluster.leader("a").equals("a") ? "b" : "a";
+            try (RedisSocket client = new RedisSocket(cluster.resp(follower))) {
+                for (int i = 0; i < jobs; i++) {
+                    assertThat(settled(client, "ZADD", "delayed", "1", i + payload))
+                            .startsWith(":");
+                }
+
+                String reply = client.call("EVAL", move, "2", "delayed", "queue", "1");
+
+                assertThat(reply.substring(0, Math.min(200, reply.length()))).startsWith("*" + jobs + " ");
+                assertThat(reply.length()).isGreaterThan(jobs * payload.length());
+                assertThat(client.call("LLEN", "queue")).isEqualTo(":" + jobs);
+                assertThat(client.call("EXISTS", "delayed")).isEqualTo(":0");
             }
         }
     }

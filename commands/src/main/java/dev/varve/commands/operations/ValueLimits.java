@@ -27,7 +27,7 @@ public record ValueLimits(int valueBytesMax, int writeBytesMax) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write would " + verb + " at least " + bytes + " bytes of values, the limit is " + writeBytesMax
-                            + " (--max-batch-bytes); use fewer values at once, or raise that limit");
+                            + " (--max-batch-bytes); raise that limit");
         }
     }
 }

@@ -6,9 +6,11 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Result;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
+import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -18,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +45,7 @@ public final class ForwardedCommands {
     private final LongSupplier applied;
     private final ReadRounds.Delay delay;
     private final EncodedOperation.Decoder decoder;
+    private final ToIntFunction<String> resultBytesMax;
 
     @GuardedBy("this")
     private final Deque<Received> waiting = new ArrayDeque<>();
@@ -107,13 +111,39 @@ public final class ForwardedCommands {
             if (known != null) {
                 advancing.remove(known, this);
             }
-            reply.answer(CommandCodec.encode(outcome, command));
+            reply.answer(CommandCodec.encode(receivable(outcome), command));
+        }
+
+        /** A node that learns of results that it can never receive would reserve memory and try again for ever. */
+        private Outcome receivable(Outcome outcome) {
+            if (!(outcome instanceof Outcome.Committed committed)
+                    || committed.results().isEmpty()) {
+                return outcome;
+            }
+            Result first = committed.results().getFirst();
+            if (first.failure() != Result.Failure.RESULTS_TOO_LARGE
+                    || first.number() <= resultBytesMax.applyAsInt(from)) {
+                return outcome;
+            }
+            return new Outcome.Failed(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the reply has " + first.number() + " bytes, but node '" + from + "' takes at most "
+                            + resultBytesMax.applyAsInt(from) + " (--max-batch-bytes) until it runs 0.4.0; nothing"
+                            + " was written"));
         }
     }
 
-    /** @param applied returns the last revision that this node has applied */
+    /**
+     * @param applied returns the last revision that this node has applied
+     * @param resultBytesMax returns how many bytes of results a node can receive in one answer
+     */
     public ForwardedCommands(
-            LeaderSequencer decisions, LongSupplier applied, ReadRounds.Delay delay, EncodedOperation.Decoder decoder) {
+            LeaderSequencer decisions,
+            LongSupplier applied,
+            ReadRounds.Delay delay,
+            EncodedOperation.Decoder decoder,
+            ToIntFunction<String> resultBytesMax) {
+        this.resultBytesMax = resultBytesMax;
         this.decoder = decoder;
         this.decisions = decisions;
         this.applied = applied;
@@ -190,6 +220,9 @@ public final class ForwardedCommands {
 
     private void decide(Received received) {
         Command command = received.command;
+        if (!command.operations().isEmpty()) {
+            command = command.returningAtMost(resultBytesMax.applyAsInt(received.from));
+        }
         decisions.decide(command.by(command.sender().unchecked(), received), received.firstDeadlineNanos, received);
     }
 }

@@ -134,9 +134,20 @@ public final class GroupRequests {
         sequencer.sweeper().start();
         transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
         transport.handle(MessageIds.TIME, time::asked);
-        ForwardedCommands forwarded = new ForwardedCommands(decisions, store::revision, transport::schedule, decoder);
+        int requestBytes = state.limits().writeBytesMax();
+        ForwardedCommands forwarded = new ForwardedCommands(
+                decisions,
+                store::revision,
+                transport::schedule,
+                decoder,
+                node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);
         transport.handle(MessageIds.FORWARD, forwarded::asked);
         transport.handle(MessageIds.PROGRESS, forwarded::askedForProgress);
+    }
+
+    /** Returns whether a node is new enough for questions about progress, and for answers of any size. */
+    private boolean knowsLongWrites(String node) {
+        return newestMessage.apply(node).orElse(0) >= MessageIds.PROGRESS;
     }
 
     private static PreparedWrite refuse(
@@ -186,7 +197,7 @@ public final class GroupRequests {
                 throw new StoreException(
                         StoreException.Kind.TOO_LARGE,
                         "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
-                                + "; send it in parts, or raise --max-batch-bytes");
+                                + "; raise --max-batch-bytes");
             }
             transport.call(
                     to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
@@ -216,7 +227,7 @@ public final class GroupRequests {
 
         @Override
         public boolean reportsProgress(String node) {
-            return newestMessage.apply(node).orElse(0) >= MessageIds.PROGRESS;
+            return knowsLongWrites(node);
         }
 
         @Override

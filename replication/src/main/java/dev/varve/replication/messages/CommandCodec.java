@@ -206,7 +206,7 @@ public final class CommandCodec {
 
     /** Encodes the outcome of a command. Counters stand for the results, unless it is a transaction. */
     public static byte[] encode(Outcome outcome, Command command) {
-        BodyWriter out = new BodyWriter(64);
+        BodyWriter out = new BodyWriter(expectedBytes(outcome, command));
         switch (outcome) {
             case Outcome.Committed committed -> {
                 out.u8(COMMITTED).i64(committed.revision());
@@ -229,6 +229,13 @@ public final class CommandCodec {
                         .text(String.valueOf(failed.failure().getMessage()));
         }
         return out.bytes();
+    }
+
+    /** The size is exact for results, so that large ones are copied only once. */
+    private static int expectedBytes(Outcome outcome, Command command) {
+        return outcome instanceof Outcome.Committed committed && command.onFailure() == Command.OnFailure.CONTINUE
+                ? 1 + Long.BYTES + Integer.BYTES + OperationCodec.sizeBytes(committed.results())
+                : 64;
     }
 
     /** Decodes the outcome of a request without operations; see {@link #decodeAnswer(byte[], Command)}. */

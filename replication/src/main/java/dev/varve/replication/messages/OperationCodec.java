@@ -179,6 +179,16 @@ final class OperationCodec {
 
     // ---- Results ----
 
+    /** Returns how many bytes {@link #writeResults} writes. */
+    static int sizeBytes(List<Result> results) {
+        int bytes = Integer.BYTES;
+        for (int i = 0; i < results.size(); i++) {
+            byte[] value = results.get(i).value();
+            bytes += 2 + Long.BYTES + (value == null ? 0 : Integer.BYTES + value.length);
+        }
+        return bytes;
+    }
+
     static void writeResults(BodyWriter out, List<Result> results) {
         out.i32(results.size());
         for (Result result : results) {

@@ -20,6 +20,12 @@ final class FrameDecoder extends ByteToMessageDecoder {
     private static final int TLS_ALERT = 21;
     private static final int TLS_HANDSHAKE = 22;
 
+    /** The buffer for a larger frame gets its size at once. Netty would copy it after each 4 MiB. */
+    private static final int GROWING_BYTES_MAX = 16 << 20;
+
+    /** The last read of a frame may bring so much of the next ones. */
+    private static final int READ_BYTES_MAX = 128 << 10;
+
     private final int maxFrameBytes;
     private int limitBytes = FrameFormat.MAX_HELLO_BYTES;
     private boolean broken;
@@ -65,6 +71,9 @@ final class FrameDecoder extends ByteToMessageDecoder {
                     + " bytes exceeds the limit of " + limitBytes + " (maxFrameBytes)");
         }
         if (in.readableBytes() < FrameFormat.LENGTH_BYTES + length) {
+            if (length > GROWING_BYTES_MAX) {
+                var _ = in.ensureWritable((int) length + READ_BYTES_MAX - in.readableBytes(), false);
+            }
             return null;
         }
         in.skipBytes(FrameFormat.LENGTH_BYTES);

@@ -41,6 +41,9 @@ final class FrameFormat {
     /** Maximum size of a frame from a peer that has not proven its identity. */
     static final int MAX_HELLO_BYTES = 1024;
 
+    /** Maximum size of a frame from a callee. The caller says in its request how much it has memory for. */
+    static final int MAX_ANSWER_BYTES = 1 << 30;
+
     private static final int MAX_FAILURE_BYTES = 2048;
 
     /** Larger entries are not copied into their frame. */

@@ -258,7 +258,7 @@ final class PeerLink {
                         if (tls != null) {
                             channel.pipeline().addLast(tls.handler(channel.alloc(), true));
                         }
-                        FrameDecoder decoder = new FrameDecoder(network.options.maxFrameBytes());
+                        FrameDecoder decoder = new FrameDecoder(FrameFormat.MAX_ANSWER_BYTES);
                         channel.pipeline().addLast(decoder, new Handler(decoder));
                     }
                 });

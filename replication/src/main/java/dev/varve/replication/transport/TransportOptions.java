@@ -3,8 +3,8 @@ package dev.varve.replication.transport;
 /**
  * The limits of a transport.
  *
- * @param maxFrameBytes the largest frame in bytes. A larger one closes the connection. Must be at least 512 KiB more
- *     than the largest batch of writes. Default: 16 MiB
+ * @param maxFrameBytes the largest request in bytes. A larger one closes the connection. Must be at least 512 KiB
+ *     more than the largest batch of writes. Default: 16 MiB
  * @param maxCallsInFlight the calls to one peer that may wait for an answer. Further calls fail at once. A node does
  *     not read from a connection that has this many calls in progress. Default: 1,024
  * @param maxPendingBytes the bytes that may wait to be sent on one connection. Beyond that the peer counts as not

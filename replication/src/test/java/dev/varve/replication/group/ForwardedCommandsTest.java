@@ -19,6 +19,7 @@ import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.messages.ProgressCodec.Awaited;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Unbounded;
+import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transfer.ByteRate;
 import dev.varve.storage.Store;
 import dev.varve.storage.io.Environment;
@@ -36,6 +37,8 @@ class ForwardedCommandsTest {
 
     private static final byte[] KEY = {'k'};
 
+    private static final int RESULT_BYTES_MAX = 50;
+
     private final AtomicLong nanos = new AtomicLong();
     private final Store store = Store.open(
             InProcessCluster.DATA,
@@ -43,6 +46,7 @@ class ForwardedCommandsTest {
             new Environment(new SimulatedFileSystem(), nanos::get, InstantSource.system(), new Random(1)));
 
     private final List<Runnable> pool = new ArrayList<>();
+    private final List<ReplicaNode.EntryCallback> proposed = new ArrayList<>();
     private final LeaderSequencer decisions = new LeaderSequencer(
             new WriteSequencer(
                     new StoredState(
@@ -55,13 +59,17 @@ class ForwardedCommandsTest {
             term -> new RaftProposer(
                     store.writer()::encode,
                     new Unbounded(),
-                    (writes, callback) -> {},
+                    (writes, callback) -> proposed.add(callback),
                     nanos::get,
                     new ByteRate(nanos::get, 1 << 20)),
             nanos::get);
 
-    private final ForwardedCommands forwarded =
-            new ForwardedCommands(decisions, store::revision, (task, millis) -> {}, bytes -> new Work());
+    private final ForwardedCommands forwarded = new ForwardedCommands(
+            decisions,
+            store::revision,
+            (task, millis) -> {},
+            bytes -> bytes.length == 0 ? new Work() : new Reply(bytes[0]),
+            node -> RESULT_BYTES_MAX);
 
     private final List<String> told = new ArrayList<>();
 
@@ -93,6 +101,25 @@ class ForwardedCommandsTest {
         }
     }
 
+    private record Reply(int length) implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of(KEY);
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            view.put(KEY, KEY, 0);
+            return new Result(null, 0, new byte[length]);
+        }
+
+        @Override
+        public byte[] encode() {
+            return new byte[] {(byte) length};
+        }
+    }
+
     @AfterEach
     void close() {
         store.close();
@@ -117,6 +144,23 @@ class ForwardedCommandsTest {
                             ? failed.failure().kind()
                             : "done"));
         });
+    }
+
+    @Test
+    void resultsThatAnOlderNodeCannotReceiveFailTheCommand() {
+        decisions.begin(1, () -> {});
+        forward(1, Commands.transact(100, new Reply(RESULT_BYTES_MAX + 1)));
+        forward(2, Commands.transact(10, new Reply(RESULT_BYTES_MAX + 1)));
+        forward(3, Commands.transact(100, new Reply(RESULT_BYTES_MAX)));
+        while (!pool.isEmpty() || !proposed.isEmpty()) {
+            if (pool.isEmpty()) {
+                proposed.removeFirst().applied(1);
+            } else {
+                pool.removeFirst().run();
+            }
+        }
+
+        assertThat(told).containsExactly("1 TOO_LARGE", "2 TOO_LARGE", "3 done");
     }
 
     @Test

@@ -56,6 +56,29 @@ class RaftTransportTest {
     }
 
     @Test
+    void anAnswerMayBeLargerThanAnyRequest() throws Exception {
+        byte[] large = new byte[17 << 20];
+        large[large.length - 1] = 7;
+        RaftTransport caller = peers.start("a", new TransportOptions(64 << 10, 16, 1 << 20, 4, 15_000));
+        peers.start("b").handle(MessageNumbers.FIRST_OWN, (from, body, reply) -> reply.answer(large));
+        CompletableFuture<byte[]> answer = new CompletableFuture<>();
+
+        caller.call("b", MessageNumbers.FIRST_OWN, new byte[0], 60_000, new CallCallback() {
+            @Override
+            public void answered(byte[] body) {
+                answer.complete(body);
+            }
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                answer.completeExceptionally(new AssertionError(why));
+            }
+        });
+
+        assertThat(answer.get()).isEqualTo(large);
+    }
+
+    @Test
     void aCallOutlastsItsTimeWhileItIsStillAwaited() throws Exception {
         RaftTransport caller = peers.start("a");
         peers.start("b").handle(MessageNumbers.FIRST_OWN, (from, body, reply) -> {});

@@ -167,7 +167,7 @@ final class RespServer extends PortContext {
     /** Says that something needs more than {@link #shareBytes}. */
     String exceedsShare(String what, long memoryBytes) {
         return what + " needs " + memoryBytes + " bytes of memory, the limit is " + shareBytes()
-                + ". Send it in parts, or start the server with a larger --memory";
+                + ". Start the server with a larger --memory";
     }
 
     /** The error for something that would fit, but not beside the requests of other clients. */
