@@ -1,0 +1,82 @@
+package dev.varve.commands.shards;
+
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reads what a {@link RowWriter} has written. */
+final class RowReader {
+
+    private final ByteBuffer in;
+
+    private RowReader(ByteBuffer in) {
+        this.in = in;
+    }
+
+    /**
+     * Decodes a value.
+     *
+     * @param what names the value in an error
+     * @throws StoreException of kind {@code CORRUPTION} if the bytes are no such value
+     */
+    static <T> T decode(String what, ByteBuffer value, Function<RowReader, T> fields) {
+        try {
+            RowReader reader = new RowReader(value);
+            if (reader.u8() != RowWriter.FORMAT) {
+                throw new IllegalArgumentException("its format is unknown");
+            }
+            return fields.apply(reader);
+        } catch (BufferUnderflowException | IllegalArgumentException e) {
+            String reason = e.getMessage() == null ? "it ends early" : e.getMessage();
+            throw new StoreException(StoreException.Kind.CORRUPTION, "cannot decode " + what + ": " + reason, e);
+        }
+    }
+
+    int u8() {
+        return Byte.toUnsignedInt(in.get());
+    }
+
+    int i32() {
+        return in.getInt();
+    }
+
+    long i64() {
+        return in.getLong();
+    }
+
+    byte[] bytes() {
+        byte[] bytes = new byte[count()];
+        in.get(bytes);
+        return bytes;
+    }
+
+    KeyRange range() {
+        return new KeyRange(bound(), bound());
+    }
+
+    private byte @Nullable [] bound() {
+        return u8() == 0 ? null : bytes();
+    }
+
+    <T> List<T> list(Supplier<T> reader) {
+        List<T> elements = new ArrayList<>();
+        for (int left = count(); left > 0; left--) {
+            elements.add(reader.get());
+        }
+        return elements;
+    }
+
+    private int count() {
+        int count = i32();
+        if (count < 0 || count > in.remaining()) {
+            throw new IllegalArgumentException("a length is " + count + ", but " + in.remaining() + " bytes follow");
+        }
+        return count;
+    }
+}
