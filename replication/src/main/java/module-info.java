@@ -20,9 +20,11 @@ module dev.varve.replication {
 
     exports dev.varve.replication.group;
     exports dev.varve.replication.members;
+    exports dev.varve.replication.messages;
     exports dev.varve.replication.node;
     exports dev.varve.replication.repair;
     exports dev.varve.replication.scans;
     exports dev.varve.replication.tls;
+    exports dev.varve.replication.transport;
     exports dev.varve.replication.users;
 }

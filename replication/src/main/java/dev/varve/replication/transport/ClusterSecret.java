@@ -89,6 +89,9 @@ final class ClusterSecret {
             mac.update(challenge.toByteArray());
             mac.update(caller.encodeProven());
             mac.update(callee.withToken(ByteString.EMPTY).encodeProven());
+            if (caller.lane() != Lane.ROOT) { // A connection ends the earlier one of its lane.
+                mac.update((byte) caller.lane().code());
+            }
             return ByteString.copyFrom(mac.doFinal());
         } catch (NoSuchAlgorithmException | InvalidKeyException e) {
             throw new IllegalStateException("every Java has " + ALGORITHM, e);

@@ -78,9 +78,12 @@ final class FrameDecoder extends ByteToMessageDecoder {
         }
         in.skipBytes(FrameFormat.LENGTH_BYTES);
         int expected = in.readIntLE();
-        byte[] head = new byte[FrameFormat.HEADER_BYTES - 8];
+        boolean enveloped = in.getByte(in.readerIndex() + 9) == FrameFormat.ENVELOPED
+                && length >= FrameFormat.MIN_LENGTH + Envelope.BYTES;
+        int envelopeBytes = enveloped ? Envelope.BYTES : 0;
+        byte[] head = new byte[FrameFormat.HEADER_BYTES - 8 + envelopeBytes];
         in.readBytes(head);
-        byte[] body = new byte[(int) length - FrameFormat.MIN_LENGTH];
+        byte[] body = new byte[(int) length - FrameFormat.MIN_LENGTH - envelopeBytes];
         in.readBytes(body);
         CRC32C crc = new CRC32C();
         crc.update(head);
@@ -88,7 +91,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
         if (expected != (int) crc.getValue()) {
             throw new CorruptedFrameException("the checksum of a frame of " + length + " bytes does not match");
         }
-        return frame(ByteBuffer.wrap(head).order(ByteOrder.LITTLE_ENDIAN), body);
+        return frame(ByteBuffer.wrap(head).order(ByteOrder.LITTLE_ENDIAN), enveloped, body);
     }
 
     /**
@@ -102,11 +105,12 @@ final class FrameDecoder extends ByteToMessageDecoder {
                 && in.getByte(at + 2) != 0;
     }
 
-    private static Frame frame(ByteBuffer head, byte[] body) {
+    private static Frame frame(ByteBuffer head, boolean enveloped, byte[] body) {
         MessageKind kind = MessageKind.of(head.get(8));
-        if (kind == null || head.get(9) != 0) {
+        if (kind == null || (head.get(9) != 0 && !(enveloped && kind == MessageKind.REQUEST))) {
             throw new CorruptedFrameException("a frame of unknown kind " + head.get(8) + " with flags " + head.get(9));
         }
-        return new Frame(kind, head.getLong(0), Short.toUnsignedInt(head.getShort(10)), body);
+        Envelope envelope = enveloped ? new Envelope(head.getInt(12), head.getInt(16)) : null;
+        return new Frame(kind, head.getLong(0), Short.toUnsignedInt(head.getShort(10)), body, envelope);
     }
 }

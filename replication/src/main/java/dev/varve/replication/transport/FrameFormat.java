@@ -1,5 +1,6 @@
 package dev.varve.replication.transport;
 
+import org.jspecify.annotations.Nullable;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
@@ -24,9 +25,9 @@ import java.util.zip.CRC32C;
  *  4  u32  CRC32C of all that follows
  *  8  u64  number of the call
  * 16  u8   kind: see {@link MessageKind}
- * 17  u8   zero
+ * 17  u8   flags: 1 if the body follows an {@link Envelope}, else 0
  * 18  u16  number of the message, 0 if the body is none
- * 20  ...  body
+ * 20  ...  body; or the shard (u32), its epoch (u32), and the body
  * </pre>
  *
  * <p>TCP's own checksum misses one damaged segment in some ten thousand, and a vote or a term that changed on its way
@@ -44,6 +45,12 @@ final class FrameFormat {
     /** Maximum size of a frame from a callee. The caller says in its request how much it has memory for. */
     static final int MAX_ANSWER_BYTES = 1 << 30;
 
+    /** The flag of a request with an {@link Envelope}. */
+    static final int ENVELOPED = 1;
+
+    /** Stands for the message in a failure, if no handler has seen the call. */
+    static final int NOT_TAKEN = 1;
+
     private static final int MAX_FAILURE_BYTES = 2048;
 
     /** Larger entries are not copied into their frame. */
@@ -53,28 +60,33 @@ final class FrameFormat {
 
     /** Encodes a frame whose body is a message of JRaft. */
     static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, int number, Message message) {
+        return encode(allocator, kind, call, null, number, message);
+    }
+
+    /** Encodes a frame with a message of JRaft, and with its envelope if it has one. */
+    static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, Message message) {
         if (message instanceof AppendEntriesRequest append && append.getData().size() > COPIED_BYTES_MAX) {
-            return encodeLarge(kind, call, number, append);
+            return encodeLarge(kind, call, to, number, append);
         }
         int size = message.getSerializedSize();
-        ByteBuf frame = allocator.heapBuffer(HEADER_BYTES + size);
+        ByteBuf frame = allocator.heapBuffer(headBytes(to) + size);
         try {
             CodedOutputStream out =
-                    CodedOutputStream.newInstance(frame.array(), frame.arrayOffset() + HEADER_BYTES, size);
+                    CodedOutputStream.newInstance(frame.array(), frame.arrayOffset() + headBytes(to), size);
             message.writeTo(out);
             out.checkNoSpaceLeft();
         } catch (IOException e) {
             frame.release();
             throw new UncheckedIOException("the encoded size of a message differs from its announced size", e);
         }
-        return finish(frame, kind, call, number, size);
+        return finish(frame, kind, call, to, number, size);
     }
 
     /** Protocol Buffers take fields in any order, so the data of the entries can follow all others as they are. */
-    private static ByteBuf encodeLarge(MessageKind kind, long call, int number, AppendEntriesRequest append) {
+    private static ByteBuf encodeLarge(MessageKind kind, long call, @Nullable Envelope to, int number, AppendEntriesRequest append) {
         ByteBuffer data = append.getData().asReadOnlyByteBuffer();
         ByteArrayOutputStream head = new ByteArrayOutputStream();
-        head.writeBytes(new byte[HEADER_BYTES]);
+        head.writeBytes(new byte[headBytes(to)]);
         try {
             CodedOutputStream out = CodedOutputStream.newInstance(head);
             append.toBuilder().clearData().build().writeTo(out);
@@ -85,7 +97,7 @@ final class FrameFormat {
             throw new UncheckedIOException("cannot write to an array", e);
         }
         ByteBuf first = Unpooled.wrappedBuffer(head.toByteArray());
-        header(first, kind, call, number, head.size() - HEADER_BYTES + data.remaining());
+        header(first, kind, call, to, number, head.size() - headBytes(to) + data.remaining());
         CRC32C crc = new CRC32C();
         crc.update(first.array(), 8, head.size() - 8);
         crc.update(data.duplicate());
@@ -99,9 +111,19 @@ final class FrameFormat {
 
     /** Encodes a frame whose body is a message of our own. */
     static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, int number, byte[] body) {
-        ByteBuf frame = allocator.heapBuffer(HEADER_BYTES + body.length);
-        frame.setBytes(HEADER_BYTES, body);
-        return finish(frame, kind, call, number, body.length);
+        return encode(allocator, kind, call, null, number, body);
+    }
+
+    /** Encodes a frame with a message of our own, and with its envelope if it has one. */
+    static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, byte[] body) {
+        ByteBuf frame = allocator.heapBuffer(headBytes(to) + body.length);
+        frame.setBytes(headBytes(to), body);
+        return finish(frame, kind, call, to, number, body.length);
+    }
+
+    /** Returns the size of all that stands before the body. */
+    private static int headBytes(@Nullable Envelope to) {
+        return to == null ? HEADER_BYTES : HEADER_BYTES + Envelope.BYTES;
     }
 
     /** Returns whether the checksum in the header of a frame matches the rest of the frame. */
@@ -123,18 +145,27 @@ final class FrameFormat {
         return encode(allocator, MessageKind.FAILURE, call, shortened.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Writes the header, except for the checksum. */
-    private static void header(ByteBuf frame, MessageKind kind, long call, int number, int bodyBytes) {
-        frame.setIntLE(0, MIN_LENGTH + bodyBytes);
-        frame.setLongLE(8, call);
-        frame.setByte(16, kind.code());
-        frame.setByte(17, 0);
-        frame.setShortLE(18, number);
+    /** Encodes the failure of a call that no handler has seen, so that the caller may repeat it elsewhere. */
+    static ByteBuf encodeNotTaken(ByteBufAllocator allocator, long call, String words) {
+        return encode(allocator, MessageKind.FAILURE, call, NOT_TAKEN, words.getBytes(StandardCharsets.UTF_8));
     }
 
-    private static ByteBuf finish(ByteBuf frame, MessageKind kind, long call, int number, int bodyBytes) {
-        int length = MIN_LENGTH + bodyBytes;
-        header(frame, kind, call, number, bodyBytes);
+    /** Writes the header, except for the checksum. */
+    private static void header(ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
+        frame.setIntLE(0, headBytes(to) - LENGTH_BYTES + bodyBytes);
+        frame.setLongLE(8, call);
+        frame.setByte(16, kind.code());
+        frame.setByte(17, to == null ? 0 : ENVELOPED);
+        frame.setShortLE(18, number);
+        if (to != null) {
+            frame.setIntLE(HEADER_BYTES, to.shard());
+            frame.setIntLE(HEADER_BYTES + Integer.BYTES, to.epoch());
+        }
+    }
+
+    private static ByteBuf finish(ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
+        int length = headBytes(to) - LENGTH_BYTES + bodyBytes;
+        header(frame, kind, call, to, number, bodyBytes);
         frame.setIntLE(4, Checksum.of(frame.array(), frame.arrayOffset() + 8, length - 4));
         return frame.writerIndex(LENGTH_BYTES + length);
     }

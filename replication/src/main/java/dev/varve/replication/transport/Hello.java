@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  *     u8   length of the token, which follows
  *     u16  lowest protocol version that the sender speaks; the first version of Varve omits it, which means 1
  *     u16  highest protocol version that the sender speaks; likewise
+ *     u8   the {@link Lane} of a caller; omitted for that of the root
  * </pre>
  *
  * <p>The version at the start stays 1, because the first version of Varve refuses any other.
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param token empty if the nodes share no secret. Otherwise {@value ClusterSecret#BYTES} bytes: a random number from
  *     the caller, a proof from the callee
  */
-record Hello(int version, String cluster, String from, String to, String member, ByteString token, Spoken spoken) {
+record Hello(int version, String cluster, String from, String to, String member, ByteString token, Spoken spoken, Lane lane) {
 
     private static final String WITHOUT_CLUSTER = "' does not belong to a cluster yet";
 
@@ -53,15 +54,19 @@ record Hello(int version, String cluster, String from, String to, String member,
     }
 
     Hello(String cluster, String from, String to) {
-        this(VERSION, cluster, from, to, "", ByteString.EMPTY, OWN);
+        this(VERSION, cluster, from, to, "", ByteString.EMPTY, OWN, Lane.ROOT);
     }
 
     Hello ofMember(String id) {
-        return new Hello(version, cluster, from, to, id, token, spoken);
+        return new Hello(version, cluster, from, to, id, token, spoken, lane);
+    }
+
+    Hello on(Lane other) {
+        return new Hello(version, cluster, from, to, member, token, spoken, other);
     }
 
     Hello withToken(ByteString other) {
-        return new Hello(version, cluster, from, to, member, other, spoken);
+        return new Hello(version, cluster, from, to, member, other, spoken, lane);
     }
 
     byte[] encode() {
@@ -70,6 +75,9 @@ record Hello(int version, String cluster, String from, String to, String member,
         for (int each : new int[] {spoken.lowest, spoken.highest}) {
             out.write(each);
             out.write(each >>> 8);
+        }
+        if (lane != Lane.ROOT) {
+            out.write(lane.code());
         }
         return out.toByteArray();
     }
@@ -100,10 +108,12 @@ record Hello(int version, String cluster, String from, String to, String member,
             ByteBuffer in = ByteBuffer.wrap(body);
             int version = u16(in);
             if (version != VERSION) {
-                return new Hello(version, "", "", "", "", ByteString.EMPTY, Spoken.FIRST);
+                return new Hello(version, "", "", "", "", ByteString.EMPTY, Spoken.FIRST, Lane.ROOT);
             }
-            return new Hello(
-                    version, name(in), name(in), name(in), name(in), ByteString.copyFrom(bytes(in)), spoken(in));
+            Hello hello = new Hello(
+                    version, name(in), name(in), name(in), name(in), ByteString.copyFrom(bytes(in)), spoken(in), Lane.ROOT);
+            Lane lane = in.hasRemaining() ? Lane.of(in.get()) : Lane.ROOT;
+            return lane == null ? null : hello.on(lane);
         } catch (BufferUnderflowException e) {
             return null;
         }

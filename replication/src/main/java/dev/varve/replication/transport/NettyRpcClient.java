@@ -94,14 +94,13 @@ public final class NettyRpcClient implements RpcClient {
      * it.
      */
     private void connected(String peer) {
-        Network network = transport().network;
         Endpoint endpoint = endpoints.get(peer);
         if (endpoint == null || stopped) {
             return;
         }
         for (ReplicatorGroup group : listeners) {
             try {
-                network.workers.execute(() -> group.checkReplicator(new PeerId(endpoint, 0), true));
+                transport().workers().execute(() -> group.checkReplicator(new PeerId(endpoint, 0), true));
             } catch (RejectedExecutionException e) {
                 logger.warn("cannot notify Raft that {} is connected: the node is overloaded or stopping", peer);
             }
@@ -118,7 +117,7 @@ public final class NettyRpcClient implements RpcClient {
 
     private PeerLink link(Endpoint endpoint) {
         endpoints.put(endpoint.getIp(), endpoint);
-        return transport().network.link(endpoint.getIp());
+        return transport().raftLink(endpoint.getIp());
     }
 
     @Override
@@ -180,24 +179,21 @@ public final class NettyRpcClient implements RpcClient {
         ByteBuf frame = FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT,
                 MessageKind.REQUEST,
-                sender.network.nextCall(),
+                sender.network.nextCall(), sender.envelope,
                 MessageNumbers.of(message),
                 message);
-        endpoints.put(endpoint.getIp(), endpoint);
         RaftTransport.LargeMessages large = sender.largeMessages;
         if (frame.readableBytes() < large.bytesMin()) {
-            sender.send(
-                    endpoint.getIp(),
-                    frame,
+            sender.send(link(endpoint), frame,
                     timeoutMillis,
-                    isHeartbeat(message) ? new InOrder(callback, sender.network.heartbeatWorker) : callback);
+                    isHeartbeat(message) ? new InOrder(callback, sender) : callback);
             return;
         }
         LongConsumer counter = large.counter();
         int bytes = frame.readableBytes();
         counter.accept(bytes);
         try {
-            sender.send(endpoint.getIp(), frame, timeoutMillis, new Counted(callback, counter, bytes));
+            sender.send(link(endpoint), frame, timeoutMillis, new Counted(callback, counter, bytes));
         } catch (RemotingException | RuntimeException e) {
             sender.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
             throw e;
@@ -231,11 +227,11 @@ public final class NettyRpcClient implements RpcClient {
      * with one shared closure, and gives an answer to that closure in two steps. If two threads did that at once, a
      * refusal could be counted as a confirmation, and a deposed leader could answer an old value.
      */
-    private record InOrder(InvokeCallback callback, EventExecutor worker) implements InvokeCallback {
+    private record InOrder(InvokeCallback callback, RaftTransport sender) implements InvokeCallback {
 
         @Override
         public void complete(@Nullable Object result, @Nullable Throwable error) {
-            if (error == null && !worker.inEventLoop()) { // The worker's queue was full.
+            if (error == null && !sender.isHeartbeatWorker()) { // The worker's queue was full.
                 callback.complete(null, new RemotingException("the node is overloaded: an answer was dropped"));
             } else {
                 callback.complete(result, error);
@@ -244,7 +240,7 @@ public final class NettyRpcClient implements RpcClient {
 
         @Override
         public Executor executor() {
-            return worker;
+            return sender.heartbeatWorker();
         }
     }
 }

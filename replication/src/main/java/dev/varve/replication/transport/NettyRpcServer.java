@@ -1,5 +1,6 @@
 package dev.varve.replication.transport;
 
+import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -43,14 +44,14 @@ final class NettyRpcServer {
     private final Set<ServerConnection> connections = new LinkedHashSet<>();
 
     /**
-     * The latest connection of each member. Two members of the same name may be connected, although only one of them
-     * belongs to the cluster.
+     * The latest connection of each member and lane. Two members of the same name may be connected, although only one
+     * of them belongs to the cluster.
      */
     private final Map<Source, ServerConnection> bySource = new HashMap<>();
 
-    private record Source(String node, String member) {
+    private record Source(String node, String member, Lane lane) {
         static Source of(Hello hello) {
-            return new Source(hello.from(), hello.member());
+            return new Source(hello.from(), hello.member(), hello.lane());
         }
     }
 
@@ -164,7 +165,8 @@ final class NettyRpcServer {
         logger.atLevel(repeated ? Level.DEBUG : level).log("{} a connection from {}: {}", action, host, words);
     }
 
-    private void later(Runnable task) {
+    /** Runs a task on the event loop, unless the network is closed. */
+    void later(Runnable task) {
         try {
             network.loop.execute(task);
         } catch (RejectedExecutionException e) {
@@ -182,11 +184,15 @@ final class NettyRpcServer {
         for (ConnectionClosedEventListener listener : network.transports.stream()
                 .flatMap(each -> each.closedListeners.stream())
                 .toList()) {
-            try {
-                listener.onClosed(remoteAddress, connection);
-            } catch (RuntimeException e) {
-                logger.warn("a listener failed when the connection from {} was closed", remoteAddress, e);
-            }
+            tell(listener, connection, remoteAddress);
+        }
+    }
+
+    static void tell(ConnectionClosedEventListener listener, Connection connection, String remoteAddress) {
+        try {
+            listener.onClosed(remoteAddress, connection);
+        } catch (RuntimeException e) {
+            logger.warn("a listener failed when the connection from {} was closed", remoteAddress, e);
         }
     }
 

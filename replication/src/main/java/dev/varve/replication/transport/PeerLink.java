@@ -1,5 +1,7 @@
 package dev.varve.replication.transport;
 
+import io.netty.buffer.ByteBuf;
+import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -33,10 +35,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The link to one peer. It has at most one connection, opened on demand. Calls made during the connection attempt wait
- * for it. After a failed attempt, calls fail at once for a short while. If the peer did not respond to the attempt at
- * all, calls fail at once until there is a connection. So a dead peer does not delay its callers, which matters because
- * JRaft calls while it holds the lock of its node.
+ * One {@link Lane} to a peer. It has at most one connection, opened on demand. Calls made during the connection attempt
+ * wait for it. After a failed attempt, calls fail at once for a short while. If the peer did not respond to the attempt
+ * at all, calls fail at once until there is a connection. So a dead peer does not delay its callers, which matters
+ * because JRaft calls while it holds the lock of its node.
  *
  * <p>Confined to the event loop, except for the methods that say they may be called from any thread.
  */
@@ -53,9 +55,16 @@ final class PeerLink {
      */
     private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+    /** On the lanes of the shards all calls may wait for long. After this silence a ping tests the connection. */
+    private static final long PING_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** The lanes of the shards carry the calls of so many groups. The callee limits those of each. */
+    private static final int SHARDS_MAX = 64;
+
     private final Network network;
     private final EventLoop loop;
     private final String peer;
+    private final Lane lane;
     private final ConnectLimit limit;
     private final AtomicInteger reserved = new AtomicInteger();
 
@@ -96,10 +105,16 @@ final class PeerLink {
     /** When the current connection last received something. */
     private long heardNanos;
 
-    PeerLink(Network network, String peer) {
+    /** Whether a ping was sent since then, and when. */
+    private boolean pinged;
+
+    private long pingedNanos;
+
+    PeerLink(Network network, String peer, Lane lane) {
         this.network = network;
         this.loop = network.loop;
         this.peer = peer;
+        this.lane = lane;
         this.limit = new ConnectLimit(network.options.connectMillis(), network.ticker);
         this.retryNanos = network.ticker.nanos();
     }
@@ -112,7 +127,7 @@ final class PeerLink {
 
     /** Reserves room for a call. May be called from any thread. */
     void reserve() throws NotSentException {
-        int most = network.options.maxCallsInFlight();
+        int most = network.options.maxCallsInFlight() * (lane == Lane.ROOT ? 1 : SHARDS_MAX);
         if (reserved.incrementAndGet() > most) {
             release();
             throw new NotSentException(
@@ -274,7 +289,7 @@ final class PeerLink {
             this.decoder = decoder;
             TransportIdentity self = network.identity;
             this.greeting = new CallerGreeting(
-                    new Hello(self.cluster(), self.node(), peer).ofMember(self.member()), network.security);
+                    new Hello(self.cluster(), self.node(), peer).ofMember(self.member()).on(lane), network.security);
         }
 
         @Override
@@ -310,6 +325,7 @@ final class PeerLink {
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) {
             heardNanos = network.ticker.nanos();
+            pinged = false;
             if (greeting.answer() == null) {
                 greet(context, frame);
                 return;
@@ -367,9 +383,9 @@ final class PeerLink {
         live = channel;
         lastFailure = "";
         loggedFailures.clear();
-        logger.info("connected to {} at {}", peer, channel.remoteAddress());
+        logger.info("connected to {} at {}", lane.nameFor(peer), channel.remoteAddress());
         List.copyOf(calls.values()).forEach(call -> write(channel, call));
-        network.transports.forEach(each -> each.connectListeners.forEach(listener -> listener.accept(peer)));
+        network.groupsOn(lane).forEach(each -> each.connectListeners.forEach(listener -> listener.accept(peer)));
     }
 
     private void answered(Frame frame) {
@@ -396,7 +412,8 @@ final class PeerLink {
         }
         Call call = calls.remove(frame.call());
         if (call != null) {
-            finish(call, null, new RemotingException(peer + " refused the call: " + words));
+            String why = peer + " refused the call: " + words;
+            finish(call, null, frame.message() == FrameFormat.NOT_TAKEN ? new NotSentException(why) : new RemotingException(why));
         }
     }
 
@@ -415,9 +432,9 @@ final class PeerLink {
         }
         boolean sent = live != null;
         if (sent) {
-            logger.info("lost the connection to {}: {}", peer, why);
+            logger.info("lost the connection to {}: {}", lane.nameFor(peer), why);
         } else if (loggedFailures.size() < LOGGED_FAILURES_MAX && loggedFailures.add(why)) {
-            logger.info("cannot connect to {}: {}", peer, why);
+            logger.info("cannot connect to {}: {}", lane.nameFor(peer), why);
         }
         InetSocketAddress tried = attemptAddress;
         if (connecting && tried != null) {
@@ -460,8 +477,27 @@ final class PeerLink {
         String words = "the call timed out: " + (sent ? "no answer from " : "no connection to ") + peer;
         late.forEach(
                 call -> finish(call, null, sent ? new InvokeTimeoutException(words) : new NotSentException(words)));
-        if (sent && !late.isEmpty() && now - heardNanos >= SILENCE_NANOS) {
+        if (sent && !late.isEmpty() && isSilent(now)) {
             replaceSilent();
+        } else if (lane != Lane.ROOT && !pinged && !calls.isEmpty() && now - heardNanos >= PING_NANOS) {
+            ping(now);
+        }
+    }
+
+    private boolean isSilent(long now) {
+        return lane == Lane.ROOT ? now - heardNanos >= SILENCE_NANOS : pinged && now - pingedNanos >= SILENCE_NANOS;
+    }
+
+    /** Sends a request that the peer's event loop refuses at once. Nobody waits for that answer. */
+    private void ping(long now) {
+        Channel channel = live;
+        if (channel != null) {
+            pinged = true;
+            pingedNanos = now;
+            PingRequest ping = PingRequest.newBuilder().setSendTimestamp(0).build();
+            ByteBuf frame = FrameFormat.encode(
+                    channel.alloc(), MessageKind.REQUEST, network.nextCall(), Envelope.NODE, MessageNumbers.of(ping), ping);
+            var _ = channel.writeAndFlush(frame, channel.voidPromise());
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.varve.replication.transport;
 
+import java.util.concurrent.Executor;
+import io.netty.util.concurrent.EventExecutorGroup;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
@@ -26,13 +28,23 @@ import org.slf4j.LoggerFactory;
  * Calls other nodes, handles their calls, and runs delayed tasks. JRaft's messages and our own calls share the links.
  *
  * <p>The transport that {@link #start} returns owns the port and the connections. A replica gets a {@link #child}, so
- * that its handlers and tasks end with it while the connections stay open. Thread-safe.
+ * that its handlers and tasks end with it while the connections stay open. The transport of a
+ * {@linkplain #serving shard} has the handlers of that shard, and calls that shard on other nodes. It uses other
+ * connections and threads than the root. Thread-safe.
  */
 public final class RaftTransport implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(RaftTransport.class);
 
     final Network network;
+
+    /** The shard whose calls this transport makes and handles; null for the root. */
+    final @Nullable Envelope envelope;
+
+    /** Reports the answers to the heartbeats of a shard; null for the root. */
+    private final @Nullable OrderedTasks heartbeats;
+
+
     final Map<Integer, CallHandler> handlers = new ConcurrentHashMap<>();
 
     /** By the name of the class of their requests. */
@@ -51,7 +63,16 @@ public final class RaftTransport implements AutoCloseable {
     private RaftTransport(Network network, boolean ownsNetwork) {
         this.network = network;
         this.ownsNetwork = ownsNetwork;
+        this.envelope = null;
+        this.heartbeats = null;
         network.transports.add(this);
+    }
+
+    private RaftTransport(Network network, Envelope envelope) {
+        this.network = network;
+        this.ownsNetwork = false;
+        this.envelope = envelope;
+        this.heartbeats = new OrderedTasks(network::runForShard);
     }
 
     /**
@@ -85,6 +106,29 @@ public final class RaftTransport implements AutoCloseable {
     /** Returns a transport on the same connections that can be closed alone. */
     public RaftTransport child() {
         return new RaftTransport(network, false);
+    }
+
+    /**
+     * Returns a {@link #child} that handles the calls for a shard, and calls that shard on other nodes.
+     *
+     * @throws IllegalStateException if an open transport handles them already
+     */
+    public RaftTransport serving(Envelope shard) {
+        RaftTransport child = new RaftTransport(network, shard);
+        if (network.shards.putIfAbsent(shard.shard(), child) != null) {
+            throw new IllegalStateException("shard " + shard.shard() + " has a transport on this node already");
+        }
+        return child;
+    }
+
+    /** Returns a transport that calls a shard on other nodes. It gets no calls, and need not be closed. */
+    public RaftTransport calling(Envelope shard) {
+        return new RaftTransport(network, shard);
+    }
+
+    /** Returns the id of the shard whose calls this transport makes; 0 for the root and for the node itself. */
+    public int shard() {
+        return envelope == null ? 0 : envelope.shard();
     }
 
     public boolean isClosed() {
@@ -125,10 +169,22 @@ public final class RaftTransport implements AutoCloseable {
      * @param callback called once, usually on a thread of the transport
      */
     public void call(String peer, int number, byte[] body, long timeoutMillis, CallCallback callback) {
+        call(network.link(peer, envelope == null ? Lane.ROOT : Lane.CALLS), number, body, timeoutMillis, callback);
+    }
+
+    /**
+     * Like {@link #call}, for a small request whose handler returns quickly. That of a shard travels with the Raft
+     * messages, so it may overtake other calls, and does not count against their limits.
+     */
+    public void callUrgently(String peer, int number, byte[] body, long timeoutMillis, CallCallback callback) {
+        call(raftLink(peer), number, body, timeoutMillis, callback);
+    }
+
+    private void call(PeerLink link, int number, byte[] body, long timeoutMillis, CallCallback callback) {
         ByteBuf frame = FrameFormat.encode(
-                UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), number, body);
+                UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), envelope, number, body);
         try {
-            send(peer, frame, timeoutMillis, new Call.Patient() {
+            send(link, frame, timeoutMillis, new Call.Patient() {
                 @Override
                 public boolean isStillAwaited() {
                     return callback.isStillAwaited();
@@ -148,7 +204,7 @@ public final class RaftTransport implements AutoCloseable {
         } catch (NotSentException e) {
             String words = String.valueOf(e.getMessage());
             try {
-                network.workers.execute(() -> callback.failed(true, words));
+                workers().execute(() -> callback.failed(true, words));
             } catch (RejectedExecutionException stopped) {
                 callback.failed(true, words);
             }
@@ -156,7 +212,7 @@ public final class RaftTransport implements AutoCloseable {
     }
 
     /** Sends a request. Its number must come from {@link Network#nextCall}. */
-    void send(String peer, ByteBuf frame, long timeoutMillis, InvokeCallback callback) throws NotSentException {
+    void send(PeerLink link, ByteBuf frame, long timeoutMillis, InvokeCallback callback) throws NotSentException {
         if (closed.get()) {
             throw new NotSentException("the transport is closed");
         }
@@ -164,10 +220,31 @@ public final class RaftTransport implements AutoCloseable {
             throw new NotSentException("a message of " + frame.readableBytes() + " bytes exceeds the limit of "
                     + network.options.maxFrameBytes() + " (maxFrameBytes)");
         }
-        PeerLink link = network.link(peer);
         link.reserve();
         long deadline = network.ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-        link.send(new Call(FrameFormat.call(frame), frame, deadline, callback, network.workers));
+        link.send(new Call(FrameFormat.call(frame), frame, deadline, callback, workers()));
+    }
+
+    /** Returns the link for the Raft messages to a peer. */
+    PeerLink raftLink(String peer) {
+        return network.link(peer, raftLane());
+    }
+
+    private Lane raftLane() {
+        return envelope == null ? Lane.ROOT : Lane.RAFT;
+    }
+
+    EventExecutorGroup workers() {
+        return envelope == null ? network.workers : network.shardWorkers();
+    }
+
+    /** Returns the executor that reports the answers to heartbeats, one after the other. */
+    Executor heartbeatWorker() {
+        return heartbeats == null ? network.heartbeatWorker : heartbeats;
+    }
+
+    boolean isHeartbeatWorker() {
+        return heartbeats == null ? network.heartbeatWorker.inEventLoop() : heartbeats.isRunningHere();
     }
 
     /** Runs a task on the event loop after a delay. The task must not block. */
@@ -206,7 +283,7 @@ public final class RaftTransport implements AutoCloseable {
      */
     public void scheduleOnWorker(Runnable task, long delayMillis) {
         try {
-            var _ = network.workers.schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
+            var _ = workers().schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport is closed or overloaded; dropped a delayed task", e);
         }
@@ -217,13 +294,13 @@ public final class RaftTransport implements AutoCloseable {
      * needed.
      */
     public String trouble(String peer) {
-        PeerLink link = network.links.get(peer);
+        PeerLink link = network.links(raftLane()).get(peer);
         return link == null ? "" : link.trouble();
     }
 
     /** Returns whether there is a connection to a peer. If there is none, starts to connect. */
     public boolean connect(String peer) {
-        PeerLink link = network.link(peer);
+        PeerLink link = raftLink(peer);
         boolean ready = link.ready();
         if (!ready) {
             link.connectSoon();
@@ -266,6 +343,7 @@ public final class RaftTransport implements AutoCloseable {
             network.close();
         } else {
             network.transports.remove(this);
+            network.shards.remove(shard(), this);
             network.server.failCallsOf(this);
         }
     }

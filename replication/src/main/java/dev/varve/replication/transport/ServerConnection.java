@@ -1,5 +1,8 @@
 package dev.varve.replication.transport;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.List;
+import java.util.HashMap;
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
@@ -29,7 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A connection that a peer made to this node. It stops reading while too many of the peer's calls are in progress or
- * too many answers wait to be sent. So a peer cannot fill this node's memory.
+ * too many answers wait to be sent. So a peer cannot fill this node's memory. A connection of the shards refuses
+ * the surplus calls of a shard instead, and keeps reading those of the others: see {@link ShardCalls}.
  *
  * <p>Confined to its event loop, except for the methods of {@link Connection} and the answers, which any thread may
  * use.
@@ -54,6 +58,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private @Nullable Hello claimed;
 
     private @Nullable String peer;
+    private Lane lane = Lane.ROOT;
+
+    /** The calls of each shard, by its transport. Empty on the lane of the root. */
+    private final Map<RaftTransport, ShardCalls> shards = new HashMap<>();
 
     /** The calls in progress. */
     private final Set<Answer> inProgress = new HashSet<>();
@@ -129,6 +137,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             return;
         }
         claimed = caller;
+        lane = caller.lane();
         server.admit(caller, this);
     }
 
@@ -170,7 +179,48 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void dispatch(Frame frame) {
-        Answer answer = new Answer(frame.call(), frame.body().length);
+        Envelope envelope = frame.envelope();
+        if ((envelope == null) != (lane == Lane.ROOT)) {
+            refuse("a request must have an envelope on the connections of the shards, and none on that of the root");
+        } else if (envelope == null) {
+            dispatch(frame, new Answer(frame.call(), frame.body().length, null));
+        } else {
+            dispatch(frame, envelope);
+        }
+    }
+
+    /** Hands a request to the replica of a shard. No request creates one. */
+    private void dispatch(Frame frame, Envelope envelope) {
+        RaftTransport owner = network.shards.get(envelope.shard());
+        if (owner == null || !envelope.equals(owner.envelope)) {
+            notTaken(frame, "it has no replica of shard " + envelope.shard() + (owner == null ? "" : " in epoch " + envelope.epoch()));
+            return;
+        }
+        ShardCalls calls = shards.get(owner);
+        if (calls == null) {
+            calls = new ShardCalls(owner, () -> server.later(() -> fail(owner, "the replica does not keep up")));
+            shards.put(owner, calls);
+        }
+        boolean handled = frame.message() < MessageNumbers.FIRST_OWN
+                ? !owner.processors.isEmpty()
+                : owner.handlers.containsKey(frame.message());
+        if (!handled) {
+            notTaken(frame, "shard " + envelope.shard() + " does not handle message number " + frame.message() + " now");
+        } else if (!calls.hasRoom(frame.body().length, inProgressBytes)) {
+            notTaken(frame, "too many calls for shard " + envelope.shard() + " are in progress");
+        } else {
+            Answer answer = new Answer(frame.call(), frame.body().length, calls);
+            answer.owner = owner;
+            calls.began(answer.requestBytes);
+            dispatch(frame, answer);
+        }
+    }
+
+    private void notTaken(Frame frame, String words) {
+        write(FrameFormat.encodeNotTaken(channel.alloc(), frame.call(), words));
+    }
+
+    private void dispatch(Frame frame, Answer answer) {
         inProgress.add(answer);
         inProgressBytes += answer.requestBytes;
         regulate();
@@ -186,7 +236,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                 answer.fail("this node does not handle " + request.getClass().getSimpleName());
                 return;
             }
-            executor(processor).execute(() -> handle(processor, request, answer));
+            executor(processor, answer).execute(() -> handle(processor, request, answer));
         } catch (InvalidProtocolBufferException e) {
             answer.fail("cannot decode the request: " + e.getMessage());
         } catch (RejectedExecutionException e) {
@@ -204,7 +254,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             return;
         }
         try {
-            ordered.execute(() -> {
+            answer.ordered().execute(() -> {
                 if (answer.given.get()) {
                     return;
                 }
@@ -225,12 +275,12 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
      * order. The selector itself is not used: it takes locks of JRaft that may be held for seconds, and this is the
      * event loop.
      */
-    private Executor executor(RpcProcessor<?> processor) {
+    private Executor executor(RpcProcessor<?> processor, Answer answer) {
         if (processor.executorSelector() != null) {
-            return ordered;
+            return answer.ordered();
         }
         Executor own = processor.executor();
-        return own != null ? own : network.workers.next();
+        return own != null ? own : (lane == Lane.ROOT ? network.workers : network.shardWorkers()).next();
     }
 
     @SuppressWarnings("unchecked") // A processor is registered under the class of its requests.
@@ -258,13 +308,25 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         /** The transport that handles the call. Confined to the event loop. */
         private @Nullable RaftTransport owner;
 
-        Answer(long call, int requestBytes) {
+        /** Null for a call of the root. */
+        private final @Nullable ShardCalls shard;
+
+        Answer(long call, int requestBytes, @Nullable ShardCalls shard) {
             this.call = call;
             this.requestBytes = requestBytes;
+            this.shard = shard;
+        }
+
+        /** Returns the executor that keeps the order of the calls. */
+        Executor ordered() {
+            return shard == null ? ordered : shard.ordered;
         }
 
         /** Returns the first handler that a transport has for this call, or null. */
         <T> @Nullable T find(Function<RaftTransport, @Nullable T> handlerOf) {
+            if (owner != null) { // The envelope has named it.
+                return handlerOf.apply(owner);
+            }
             for (RaftTransport transport : network.transports) {
                 T handler = handlerOf.apply(transport);
                 if (handler != null) {
@@ -304,7 +366,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
         @Override
         public Connection getConnection() {
-            return ServerConnection.this;
+            return shard == null ? ServerConnection.this : shard;
         }
 
         @Override
@@ -314,9 +376,14 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     void failCallsOf(RaftTransport closed) {
+        shards.remove(closed);
+        fail(closed, "the node has closed its replica");
+    }
+
+    private void fail(RaftTransport owner, String words) {
         for (Answer answer : inProgress) {
-            if (closed.equals(answer.owner)) {
-                answer.fail("the node has closed its replica");
+            if (owner.equals(answer.owner)) {
+                answer.fail(words);
             }
         }
     }
@@ -324,6 +391,13 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void send(ByteBuf frame, Answer answer) {
         inProgress.remove(answer);
         inProgressBytes -= answer.requestBytes;
+        if (answer.shard != null) {
+            answer.shard.ended(answer.requestBytes);
+        }
+        write(frame);
+    }
+
+    private void write(ByteBuf frame) {
         if (ended) {
             frame.release();
             return;
@@ -343,6 +417,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void regulate() {
+        if (lane != Lane.ROOT) {
+            channel.config().setAutoRead(channel.isWritable());
+            return;
+        }
         int calls = network.options.maxCallsInFlight();
         int bytes = network.options.maxPendingBytes();
         boolean full = inProgress.size() >= calls || inProgressBytes >= bytes || !channel.isWritable();
@@ -403,11 +481,16 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             }
             String known = peer;
             if (known != null) {
-                network.transports.forEach(
-                        each -> each.disconnectListeners.forEach(listener -> listener.accept(known)));
+                network.groupsOn(lane).forEach(each -> each.disconnectListeners.forEach(listener -> listener.accept(known)));
             }
             // The listeners block: they wait for locks of JRaft and for its threads to end.
-            ordered.execute(() -> server.tellListeners(this, String.valueOf(channel.remoteAddress())));
+            String address = String.valueOf(channel.remoteAddress());
+            if (lane == Lane.ROOT) {
+                ordered.execute(() -> server.tellListeners(this, address));
+            } else {
+                List<CompletableFuture<Void>> ends = shards.values().stream().map(each -> each.end(address)).toList();
+                ordered.execute(() -> ends.forEach(CompletableFuture::join));
+            }
             if (before != null) {
                 before.addListener(done -> finish());
             } else {

@@ -21,6 +21,9 @@
  * {@code RpcClient}. The node's options determine the transport of that client: their service factory is a
  * {@link dev.varve.replication.transport.TransportSource}.
  *
+ * <p>The replicas of shards share two further connections to each peer. Their requests have an
+ * {@link dev.varve.replication.transport.Envelope}, and each replica has a transport for its own shard.
+ *
  * <p>Threads: each node has one event loop, which carries all connections, and a few workers with bounded queues,
  * which process the answers. Requests of one connection are passed to JRaft in the order of their arrival. JRaft uses
  * executors of its own for requests that must stay in order.
