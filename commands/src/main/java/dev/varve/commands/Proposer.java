@@ -4,6 +4,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +38,31 @@ public interface Proposer {
      *     limit
      */
     PreparedWrite prepare(WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback);
+
+    /**
+     * Sets a <em>floor</em>: every write that is submitted from now on gets a higher revision. A lower floor than
+     * before has no effect. Any thread may call this, and it never blocks. Only the log of a shard has floors.
+     */
+    default void exceed(long floor) {}
+
+    /**
+     * Sets what limits the settled revision of a shard. Called before the first write. Without this call the log has
+     * no prepares.
+     *
+     * @param oldestPrepare read within each {@link PreparedWrite#submit}. It returns a revision that is not above that
+     *     of the oldest prepare which is unfinished after this write, or {@link Long#MAX_VALUE} if there is none
+     */
+    default void settleUpTo(LongSupplier oldestPrepare) {}
+
+    /**
+     * Returns a <em>raise</em>, which lifts the revision of a shard to a floor or beyond, and brings its settled
+     * revision up to date. It changes no key. It is submitted and reported like a write, in the same order.
+     *
+     * @param callback receives the revision that the shard has reached
+     */
+    default PreparedWrite raise(long floor, WriteCallback callback) {
+        throw new UnsupportedOperationException("only the log of a shard can be raised");
+    }
 
     /** Returns whether the disks of other nodes are so full that only writes which free space are taken. */
     default boolean othersLackSpace() {

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Follows the changes of a store: one client write after the other, in the order of their revisions. Reads them from
@@ -28,6 +29,16 @@ public final class Changes implements AutoCloseable {
     private final Runnable openCheck;
     private final Function<IOException, StoreException> failure;
     private List<Event> events = List.of();
+    private @Nullable Predicate<byte[]> rowKeys;
+    private List<Row> rows = List.of();
+
+    /**
+     * A row of the system keyspace that a write has put, for the modules of the server.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+    public record Row(byte[] key, byte[] value) {}
 
     /**
      * @param keys accepts the keys whose changes are reported
@@ -66,13 +77,18 @@ public final class Changes implements AutoCloseable {
      */
     public boolean next(int writesMax) {
         Found found = new Found();
-        for (int passed = 0; found.list.isEmpty() && passed < writesMax; passed++) {
+        rows = List.of();
+        for (int passed = 0; isNothing(found) && passed < writesMax; passed++) {
             if (!visitNext(found)) {
                 return false;
             }
         }
         events = found.list;
-        return !events.isEmpty();
+        return !isNothing(found);
+    }
+
+    private boolean isNothing(Found found) {
+        return found.list.isEmpty() && rows.isEmpty();
     }
 
     /**
@@ -83,20 +99,32 @@ public final class Changes implements AutoCloseable {
      */
     @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
     public boolean nextRecord(int writesMax) {
+        return nextRecord(writesMax, Long.MAX_VALUE);
+    }
+
+    /**
+     * Like {@link #nextRecord(int)}, but stops at a revision that the store has had.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public boolean nextRecord(int writesMax, long lastRevision) {
         openCheck.run();
         boolean continues = reader.isWithinWrite();
-        long end = reader.revision() + (continues ? 1 : writesMax);
+        int left = continues ? 1 : writesMax;
         Found found = new Found();
+        rows = List.of();
         try {
             boolean more = true;
-            while (more && found.list.isEmpty() && reader.revision() < end) {
+            while (more && isNothing(found) && left > 0 && reader.revision() < lastRevision) {
                 more = reader.nextRecord(frame -> show(frame, found));
+                left -= reader.isWithinWrite() ? 0 : 1;
             }
         } catch (IOException e) {
             throw failure.apply(e);
         }
         events = found.list;
-        return continues || !events.isEmpty();
+        return continues || !isNothing(found);
     }
 
     /**
@@ -149,6 +177,7 @@ public final class Changes implements AutoCloseable {
     @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
     public boolean visitNext(WriteVisitor visitor) {
         openCheck.run();
+        rows = List.of();
         try {
             return reader.next(frame -> show(frame, visitor));
         } catch (IOException e) {
@@ -156,7 +185,7 @@ public final class Changes implements AutoCloseable {
         }
     }
 
-    private static void show(FrameCursor frame, WriteVisitor visitor) {
+    private void show(FrameCursor frame, WriteVisitor visitor) {
         if (frame.kind() == FrameKind.MESSAGE) {
             visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, frame::value);
         } else if (frame.keyspace() == Frames.USER) {
@@ -169,6 +198,12 @@ public final class Changes implements AutoCloseable {
                             frame.valueLength() == 0 ? null : frame.value()));
                 default -> {} // Other frames change no key.
             }
+        } else if (rowKeys != null
+                && frame.keyspace() == Frames.SYSTEM
+                && frame.kind() == FrameKind.PUT
+                && rowKeys.test(frame.key())) {
+            rows = rows.isEmpty() ? new ArrayList<>() : rows;
+            rows.add(new Row(frame.key(), frame.value()));
         }
     }
 
@@ -238,6 +273,49 @@ public final class Changes implements AutoCloseable {
     }
 
     /**
+     * The commit revision of the current write. It is below the write's own revision if the write is the share of this
+     * shard in a write that another shard has committed.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public long commitRevision() {
+        return reader.commitRevision();
+    }
+
+    /**
+     * A revision that the commit revisions of all writes after {@link #position} exceed. It never falls, and may be 0
+     * at first.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public long settledRevision() {
+        return reader.settledRevision();
+    }
+
+    /**
+     * Also reports the writes that put certain rows of the system keyspace, even if they change no accepted key.
+     *
+     * @param accepted accepts the keys of these rows
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public void followRows(Predicate<byte[]> accepted) {
+        rowKeys = accepted;
+    }
+
+    /**
+     * The {@linkplain #followRows followed} rows that the current write or record has put, in their order.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public List<Row> rows() {
+        return rows;
+    }
+
+    /**
      * The bytes that {@link #next} would read into memory for the next write; 0 if it has them already, or if there is
      * none. A program with many readers can free memory first.
      */
@@ -254,6 +332,7 @@ public final class Changes implements AutoCloseable {
     public void pause() {
         reader.pause();
         events = List.of();
+        rows = List.of();
     }
 
     @Override

@@ -4,6 +4,7 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
@@ -76,8 +77,24 @@ public final class StoreWriter {
      * @param batch may be empty if its frames are not
      */
     public PreparedWrite prepare(WriteBatch batch, FrameEncoder frames, Durability durability, WriteCallback callback) {
+        return prepare(batch, frames, null, durability, callback);
+    }
+
+    /**
+     * Like the other methods, with the revisions of a shard.
+     *
+     * @param frames none for a raise
+     * @param stamp the frame that begins the entry; null for none
+     */
+    public PreparedWrite prepare(
+            WriteBatch batch,
+            FrameEncoder frames,
+            @Nullable RevisionFrame stamp,
+            Durability durability,
+            WriteCallback callback) {
         GroupCommit.Write write = new GroupCommit.Write(
                 frames,
+                stamp,
                 durability != Durability.ACCEPTED,
                 (revision, failure) ->
                         callback.completed(revision, failure == null ? null : StoreFailures.writing(failure)));

@@ -8,6 +8,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
@@ -17,8 +18,10 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.RangeTombstoneBlock;
 import dev.varve.storage.index.RangeTombstones;
 import java.nio.ByteBuffer;
@@ -81,6 +84,30 @@ class FormatFuzzTest {
             assertThatThrownBy(() -> FileHeader.check(other.encode(), name, id))
                     .isInstanceOf(CorruptionException.class)
                     .hasMessageContaining(name.toString());
+        }
+    }
+
+    @Test
+    void framesOfShardsWithAnyValueAreReadOrCalledDamaged() throws Exception {
+        byte[] kinds = {FrameKind.REVISION, FrameKind.COMMIT_REVISION, FrameKind.SPLIT};
+        for (int i = 0; i < TRIES / 20; i++) {
+            FrameEncoder encoder = new FrameEncoder(16);
+            for (int j = random.nextInt(2); j >= 0; j--) {
+                encoder.add(kinds[random.nextInt(kinds.length)], random.nextBoolean(), 1, noise(3), noise(40));
+            }
+            FrameCursor frames = FrameCursor.plain(encoder.payload());
+            try {
+                while (frames.next()) {
+                    assertThat(frames.revisionAfter(5)).isGreaterThanOrEqualTo(5);
+                    var _ = CommitRevision.namedBy(frames, 0);
+                    if (frames.kind() == FrameKind.SPLIT) {
+                        assertThat(SplitMark.decode(frames.value()).child()).isPositive();
+                    }
+                }
+                assertThat(WriteParts.committedBy(encoder.payload())).isEqualTo(WriteParts.NONE);
+            } catch (CorruptionException e) {
+                assertThat(e.getMessage()).isNotEmpty();
+            }
         }
     }
 

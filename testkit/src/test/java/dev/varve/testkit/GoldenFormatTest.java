@@ -6,6 +6,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -16,6 +17,8 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.ValueSegmentFooter;
@@ -114,6 +117,24 @@ class GoldenFormatTest {
 
     private static LogEntry entry(RecordType type, long index, long term, ByteBuffer payload) {
         return new LogEntry(type, index, term, TIME_MICROS + index, 0, payload);
+    }
+
+    @Test
+    void theFramesOfShards() throws IOException {
+        FrameEncoder frames = new RevisionFrame(TIME_MICROS, TIME_MICROS - 9).encode();
+        frames.add(FrameKind.PUT, true, Frames.USER, bytes("apple"), bytes("red"));
+        CommitRevision.add(frames, TIME_MICROS - 5);
+        new SplitMark(7, RaftConfiguration.alone("n1:3")).addTo(frames);
+        byte[] payload = new byte[frames.sizeBytes()];
+        frames.payload().get(payload);
+        GoldenFile.compare(
+                "format-frames-shards.txt",
+                new HexDump(payload)
+                        .part(0, "revision frame")
+                        .part(frames.offset(1), "put")
+                        .part(frames.offset(2), "commit revision")
+                        .part(frames.offset(3), "split")
+                        .toString());
     }
 
     @Test

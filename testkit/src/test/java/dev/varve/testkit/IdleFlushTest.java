@@ -9,6 +9,9 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoreStats;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.RevisionFrame;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -95,6 +98,24 @@ class IdleFlushTest {
         }
         try (CheckedStore checked = CheckedStore.open(machine, OPTIONS)) {
             assertThat(checked.store().stats().replayedRecords()).isZero();
+        }
+    }
+
+    @Test
+    void raisesAreNoWrites() {
+        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+            put(store, MANY);
+            for (int i = 0; i < 1000 && store.stats().flushes() == 0; i++) {
+                RevisionFrame raise = new RevisionFrame(0, RevisionFrame.SETTLES_ALL);
+                if (i % 10 == 0) { // The store looks once in a real second.
+                    store.writer()
+                            .prepare(new WriteBatch(), new FrameEncoder(0), raise, Durability.ACCEPTED, (_, _) -> {})
+                            .submit();
+                }
+                pause();
+                machine.clock().advance(Duration.ofSeconds(1));
+            }
+            assertThat(store.stats().flushes()).isEqualTo(1);
         }
     }
 

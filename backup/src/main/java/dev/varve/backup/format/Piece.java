@@ -59,12 +59,7 @@ public record Piece(PieceName name, EntryMark previous, Instant since, long offs
 
     /** Returns the revision after an entry. Verifies the checksums of its frames. */
     public static long lastRevision(LogEntry entry) throws IOException {
-        long revision = entry.firstRevision() - 1;
-        FrameCursor frames = FrameCursor.plain(entry.payload());
-        while (frames.next()) {
-            revision += entry.type() == RecordType.WRITES && frames.first() ? 1 : 0;
-        }
-        return revision;
+        return FrameCursor.plain(entry.payload()).lastRevision(entry.firstRevision() - 1);
     }
 
     /** Returns the cluster level that a version must be able to read for entries whose checksums were verified. */

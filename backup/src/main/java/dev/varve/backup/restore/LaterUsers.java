@@ -75,7 +75,7 @@ public record LaterUsers(List<String> names, boolean complete) {
         long revision = entry.firstRevision() - 1;
         FrameCursor frames = FrameCursor.plain(entry.payload());
         while (frames.next()) {
-            revision += frames.first() ? 1 : 0;
+            revision = frames.revisionAfter(revision);
             if (revision > afterRevision && frames.kind() != FrameKind.RANGE_DELETE && UserRows.changedBy(frames)) {
                 names.add(new String(frames.key(), 1, frames.keyLength() - 1, StandardCharsets.US_ASCII));
             }

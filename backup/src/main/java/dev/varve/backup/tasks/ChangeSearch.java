@@ -248,6 +248,7 @@ public final class ChangeSearch {
         if (parts == WriteParts.NONE) {
             return;
         }
+        long revision = Piece.lastRevision(commit);
         long index = commit.index() - parts;
         EntryStream entries;
         LogEntry entry;
@@ -257,7 +258,7 @@ public final class ChangeSearch {
         } while (WriteParts.numberOf(entry.payload()) != 0);
         while (entry.index() < commit.index()) {
             if (entry.type() == RecordType.WRITES) {
-                read(entry, commit.firstRevision(), time, incarnation, sink);
+                read(entry, revision, time, incarnation, sink);
             }
             entry = Objects.requireNonNull(entries.next()).entry();
         }
@@ -268,7 +269,7 @@ public final class ChangeSearch {
         long revision = before;
         FrameCursor frame = FrameCursor.plain(entry.payload());
         while (frame.next()) {
-            revision += frame.first() ? 1 : 0;
+            revision = frame.revisionAfter(revision);
             ArchivedChange.Kind kind = kind(frame);
             if (kind != null && frame.keyspace() == Frames.USER) {
                 ArchivedChange change = new ArchivedChange(

@@ -6,6 +6,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
+import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
@@ -14,7 +15,9 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
@@ -112,6 +115,14 @@ public final class InspectCommand implements Callable<Integer> {
         console.println("manifest  " + name + ", " + scan.number() + " records"
                 + (scan.torn() ? ", followed by an edit that was never synced" : "")
                 + (scan.flipped() >= 0 ? ", of which the one at offset " + scan.flipped() + " has a flipped bit" : ""));
+        if (state.isSharded()) {
+            ManifestEdit.Split split = state.split();
+            console.println("shard     " + (state.shard() == 0 ? "the root" : state.shard())
+                    + (split == null
+                            ? ""
+                            : "; entry " + split.index() + " split off shard "
+                                    + split.mark().child()));
+        }
         ReplayStart checkpoint = state.replayStart();
         if (checkpoint != null) {
             console.println(String.format(
@@ -231,12 +242,19 @@ public final class InspectCommand implements Callable<Integer> {
                 case FrameKind.MESSAGE -> "message";
                 case FrameKind.PART -> "part";
                 case FrameKind.COMMIT -> "commit";
+                case FrameKind.REVISION -> "revision";
+                case FrameKind.COMMIT_REVISION -> "finish";
+                case FrameKind.SPLIT -> "split";
                 default -> "kind " + Byte.toUnsignedInt(frame.kind());
             };
             String what = switch (frame.kind()) {
                 case FrameKind.RANGE_DELETE -> range(IndexKey.of(frame.keyspace(), frame.key()), end(frame));
                 case FrameKind.PART -> WriteParts.numberOf(frame.payload()) + " of a large write";
                 case FrameKind.COMMIT -> "of " + WriteParts.committedBy(frame.payload()) + " parts";
+                case FrameKind.REVISION -> "at least " + RevisionFrame.leastRevision(frame) + ", " + settled(frame);
+                case FrameKind.COMMIT_REVISION -> "of the commit with revision " + CommitRevision.namedBy(frame, 0);
+                case FrameKind.SPLIT ->
+                    "into shard " + SplitMark.decode(frame.value()).child();
                 default ->
                     key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
                             + marks(frame.hasAttributes(), frame.deadlineMicros());
@@ -244,6 +262,14 @@ public final class InspectCommand implements Callable<Integer> {
             console.println(
                     String.format(Locale.ROOT, "            %s %-6s %s", frame.first() ? "+" : " ", kind, what));
         }
+    }
+
+    private static String settled(FrameCursor frame) {
+        long limit = RevisionFrame.settledLimit(frame);
+        if (limit == RevisionFrame.SETTLES_NOTHING) {
+            return "settles nothing";
+        }
+        return limit == RevisionFrame.SETTLES_ALL ? "settles all" : "settles up to " + limit;
     }
 
     private static byte[] end(FrameCursor frame) {

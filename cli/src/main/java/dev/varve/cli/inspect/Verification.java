@@ -168,9 +168,11 @@ final class Verification implements AutoCloseable {
             counts.records++;
             used = true;
             int writes = 0;
+            long revision = header.firstRevision() - 1;
             FrameCursor frames = scan.frames();
             while (frames.next()) {
                 writes += frames.first() ? 1 : 0;
+                revision = frames.revisionAfter(revision);
             }
             if (header.type().isEntry()) {
                 if (nextIndex >= 0 && (header.index() != nextIndex || header.firstRevision() != nextRevision)) {
@@ -181,7 +183,7 @@ final class Verification implements AutoCloseable {
                                     + " instead of entry " + nextIndex + " with revision " + nextRevision);
                 }
                 nextIndex = header.index() + 1;
-                nextRevision = header.firstRevision() + writes;
+                nextRevision = revision + 1;
                 counts.writes += header.type() == RecordType.WRITES ? writes : 0;
             } else if (header.type() == RecordType.TRUNCATION || header.type() == RecordType.RESET) {
                 nextIndex = header.index() + 1;
@@ -440,6 +442,7 @@ final class Verification implements AutoCloseable {
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
                     || name.equals(FileName.HELD)
+                    || name.equals(FileName.SHARDS)
                     || (parsed != null
                             && switch (parsed.kind()) {
                                 case LOG -> state.segments().contains(parsed.id());

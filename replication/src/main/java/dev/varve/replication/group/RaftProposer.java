@@ -13,6 +13,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
@@ -22,8 +23,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +44,10 @@ import org.jspecify.annotations.Nullable;
  * keeps the entries in the order of the log and reports each only after all entries before it. After the first failure
  * it accepts no more writes; a new term has a new proposer. If Raft only had no room, it accepts writes again once all
  * entries have been reported.
+ *
+ * <p>In a sharded cluster each entry begins with a {@link RevisionFrame}. An entry takes the highest floor so far, and
+ * the limit for the settled revision that held when its last write was submitted. So a finish that still gathers
+ * settles nothing.
  *
  * <p>Thread-safe.
  */
@@ -68,6 +75,8 @@ public final class RaftProposer implements Proposer {
     private final Ticker ticker;
     private final Watch watch;
     private final WaitLog waits = new WaitLog();
+    private final AtomicLong floor = new AtomicLong();
+    private volatile LongSupplier oldestPrepare = () -> RevisionFrame.SETTLES_ALL;
     private final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
@@ -157,6 +166,9 @@ public final class RaftProposer implements Proposer {
 
         private int proposedParts;
 
+        /** The limit for the settled revision after this write. */
+        private long settledLimit;
+
         Write(ByteBuffer frames, @Nullable WriteParts parts, WriteCallback callback) {
             this.frames = frames;
             this.parts = parts;
@@ -172,6 +184,11 @@ public final class RaftProposer implements Proposer {
         /** Returns the size of the write in the log if it had an entry of its own. */
         int logBytes() {
             return logBytes;
+        }
+
+        /** Returns whether this has no frames, and so takes no revision of its own. */
+        boolean isRaise() {
+            return logBytes == 0;
         }
 
         ByteBuffer frames() {
@@ -223,7 +240,28 @@ public final class RaftProposer implements Proposer {
         };
     }
 
+    @Override
+    public void exceed(long newFloor) {
+        if (newFloor > floor.get()) {
+            floor.accumulateAndGet(newFloor, Math::max);
+        }
+    }
+
+    @Override
+    public void settleUpTo(LongSupplier prepare) {
+        oldestPrepare = prepare;
+    }
+
+    @Override
+    public PreparedWrite raise(long newFloor, WriteCallback callback) {
+        return () -> {
+            exceed(newFloor);
+            submit(new Write(ByteBuffer.allocate(0), null, callback));
+        };
+    }
+
     private void submit(Write write) {
+        write.settledLimit = oldestPrepare.getAsLong();
         StoreException refusal;
         lock.lock();
         try {
@@ -277,7 +315,13 @@ public final class RaftProposer implements Proposer {
                 && entry.writes.size() < ENTRY_WRITES_MAX
                 && bytes + gathered.peek().frames().limit() <= ENTRY_BYTES_MAX);
         gatheredBytes -= bytes;
-        return entry.writes.stream().map(Write::takeFrames).toList();
+        List<ByteBuffer> frames = new ArrayList<>(entry.writes.size());
+        for (int i = 0; i < entry.writes.size(); i++) {
+            if (!entry.writes.get(i).isRaise()) {
+                frames.add(entry.writes.get(i).takeFrames());
+            }
+        }
+        return frames;
     }
 
     @GuardedBy("lock")
@@ -302,6 +346,16 @@ public final class RaftProposer implements Proposer {
         private @Nullable StoreException failure;
 
         @Override
+        public long floor() {
+            return floor.get();
+        }
+
+        @Override
+        public long settledLimit() {
+            return writes.isEmpty() ? RevisionFrame.SETTLES_NOTHING : writes.getLast().settledLimit;
+        }
+
+        @Override
         public void applied(long revision) {
             end(this, revision, null);
         }
@@ -313,8 +367,10 @@ public final class RaftProposer implements Proposer {
 
         void report() {
             admission.ended(writes.stream().mapToLong(Write::logBytes).sum());
+            long revision = firstRevision - 1;
             for (int i = 0; i < writes.size(); i++) {
-                writes.get(i).callback().completed(failure == null ? firstRevision + i : -1, failure);
+                revision += writes.get(i).isRaise() ? 0 : 1;
+                writes.get(i).callback().completed(failure == null ? revision : -1, failure);
             }
         }
     }

@@ -5,11 +5,13 @@ import com.alipay.sofa.jraft.entity.LogId;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.log.LogEntry;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts entries between JRaft and our log.
@@ -34,9 +36,18 @@ public final class RaftEntries {
      * @param more further frames, which belong to the last write unless they begin another one
      */
     public static ByteBuffer data(long timeMicros, List<ByteBuffer> writes, ByteBuffer more) {
-        int bytes = writes.stream().mapToInt(ByteBuffer::limit).sum() + more.limit();
+        return data(timeMicros, null, writes, more);
+    }
+
+    /** Like the other method, for an entry that begins with a revision frame unless that is null. */
+    static ByteBuffer data(long timeMicros, @Nullable RevisionFrame stamp, List<ByteBuffer> writes, ByteBuffer more) {
+        ByteBuffer first = stamp == null ? NOTHING : stamp.encode().payload();
+        int bytes = first.limit() + writes.stream().mapToInt(ByteBuffer::limit).sum() + more.limit();
         ByteBuffer data = ByteBuffer.allocate(TIME_BYTES + bytes).order(ByteOrder.LITTLE_ENDIAN);
         data.putLong(timeMicros);
+        if (stamp != null) {
+            data.put(first);
+        }
         writes.forEach(frames -> data.put(frames.duplicate().position(0)));
         return data.put(more.duplicate().position(0)).flip();
     }

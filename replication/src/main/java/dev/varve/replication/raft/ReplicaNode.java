@@ -26,6 +26,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.VoteFile;
@@ -139,10 +140,24 @@ public final class ReplicaNode implements AutoCloseable {
         void failed(Throwable cause);
     }
 
-    /** Receives the outcome of a proposed entry, once. */
+    /** Receives the outcome of a proposed entry, once. In a sharded cluster it also has a say in its revisions. */
     public interface EntryCallback {
 
-        /** The entry is committed, durable on this node, and visible. Called in the order of the log. */
+        /** Returns a revision that the writes of the entry must exceed, or 0. Called within {@link #propose}. */
+        default long floor() {
+            return 0;
+        }
+
+        /** Returns the entry's {@link RevisionFrame#settledLimit()}. Called within {@link #propose}. */
+        default long settledLimit() {
+            return RevisionFrame.SETTLES_NOTHING;
+        }
+
+        /**
+         * The entry is committed, durable on this node, and visible. Called in the order of the log.
+         *
+         * @param firstRevision that of its first write; without a write, the next one of the log
+         */
         void applied(long firstRevision);
 
         /** The entry was not acknowledged. Called in any order. */
@@ -419,7 +434,11 @@ public final class ReplicaNode implements AutoCloseable {
             if (jump.frames() > 0) {
                 proposal.whenApplied(state.log().clock()::jumpLogged);
             }
-            node.apply(new Task(RaftEntries.data(time, writes, jump.payload()), proposal, term));
+            long floor = callback.floor();
+            RevisionFrame stamp = part == WriteParts.NONE && (floor > 0 || state.isSharded())
+                    ? new RevisionFrame(Math.max(time, floor + 1), callback.settledLimit())
+                    : null;
+            node.apply(new Task(RaftEntries.data(time, stamp, writes, jump.payload()), proposal, term));
         } catch (IllegalStateException e) {
             // JRaft is stopping, and fails the proposal itself.
             logger.debug("a proposal arrived while the node was stopping", e);

@@ -13,6 +13,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
@@ -96,10 +97,10 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 LogEntry entry = RaftEntries.writes(index, committed.getTerm(), revision, committed.getData());
                 state.apply(entry, storage.position(index));
                 state.publish();
-                count(entry.payload(), state.visibleRevision() + 1 - revision);
+                int writes = count(entry.payload());
                 unreportedBytes += entry.payload().limit();
                 if (committed.done() instanceof Proposal proposal) {
-                    proposal.applied(index, revision);
+                    proposal.applied(index, state.visibleRevision() + 1 - writes);
                 }
                 if (committed.done() != null) {
                     committed.done().run(Status.OK());
@@ -117,12 +118,17 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         }
     }
 
-    private void count(ByteBuffer frames, long writes) {
+    /** Adds an entry to the figures of the store, and returns the number of its writes. */
+    private int count(ByteBuffer frames) {
+        int writes = 0;
         long changes = 0;
-        for (int at = 0; at < frames.limit(); at += (int) Frames.length(frames, at)) {
+        int from = RevisionFrame.begins(frames) ? (int) Frames.length(frames, 0) : 0; // A raise is no use of the store.
+        for (int at = from; at < frames.limit(); at += (int) Frames.length(frames, at)) {
+            writes += Frames.isFirst(frames, at) ? 1 : 0;
             changes++;
         }
-        store.writer().countApplied((int) writes, changes, frames.limit() - changes * Frames.HEADER_BYTES);
+        store.writer().countApplied(writes, changes, frames.limit() - from - changes * Frames.HEADER_BYTES);
+        return writes;
     }
 
     /** Applies the entries that JRaft does not pass to a state machine: its own, without client writes. */

@@ -102,7 +102,8 @@ final class Comparison {
                 newest = Math.max(newest, refusedAt);
             }
             newest = Math.max(newest, state.visibleRevision());
-            ahead = passed ? Math.max(4, 4 * ahead) : Math.min(ahead, newest - before) / 2;
+            long least = state.isSharded() ? Math.max(4, newest - before) : 4; // A shard counts microseconds.
+            ahead = passed ? Math.max(least, 4 * ahead) : Math.min(ahead, newest - before) / 2;
         }
         throw new IOException("the nodes could not agree on a common revision; try again");
     }

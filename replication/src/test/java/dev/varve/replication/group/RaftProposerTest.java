@@ -24,6 +24,9 @@ class RaftProposerTest {
 
     private final List<ReplicaNode.EntryCallback> entries = new ArrayList<>();
 
+    private final List<Long> floors = new ArrayList<>();
+    private final List<Long> settledLimits = new ArrayList<>();
+
     /** What the writers were told, in that order. */
     private final List<String> told = new ArrayList<>();
 
@@ -49,6 +52,8 @@ class RaftProposerTest {
 
     private void propose(List<ByteBuffer> writes, ReplicaNode.EntryCallback callback) {
         sizes.add(writes.size());
+        floors.add(callback.floor());
+        settledLimits.add(callback.settledLimit());
         entries.add(callback);
     }
 
@@ -123,6 +128,40 @@ class RaftProposerTest {
         entries.getFirst().applied(7);
 
         assertThat(sizes).containsExactly(1, 10);
+    }
+
+    @Test
+    void anEntryHasTheHighestFloorAndRaisesTakeNoRevision() {
+        write("first");
+        proposer.raise(900, (revision, failure) -> told.add("raise " + revision))
+                .submit();
+        write("a");
+        proposer.exceed(700);
+        proposer.raise(5, (revision, failure) -> told.add("raise " + revision)).submit();
+        write("b");
+
+        entries.getFirst().applied(1);
+        entries.getLast().applied(901);
+
+        assertThat(sizes).containsExactly(1, 2);
+        assertThat(floors).containsExactly(0L, 900L);
+        assertThat(told).containsExactly("first 1", "raise 900", "a 901", "raise 901", "b 902");
+    }
+
+    @Test
+    void aFinishSettlesNothingBeforeItsOwnEntry() {
+        long[] oldestPrepare = {40};
+        proposer.settleUpTo(() -> oldestPrepare[0]);
+        write("prepare");
+        write("other");
+        oldestPrepare[0] = Long.MAX_VALUE;
+        writeInParts("finish", 2);
+
+        for (int i = 0; i < entries.size(); i++) {
+            entries.get(i).applied(50 + i);
+        }
+
+        assertThat(settledLimits).containsExactly(40L, 40L, 0L, 0L, Long.MAX_VALUE);
     }
 
     @Test

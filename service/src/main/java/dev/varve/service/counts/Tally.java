@@ -93,7 +93,8 @@ public final class Tally {
         target = overdue.snapshot(store, Consistency.STALE);
         changesLeft = Math.min(count.result().keys(), SAMPLED_KEYS) / KEYS_PER_CHANGE;
         long missed = target.revision() - revision;
-        if (missed > 0 && missed <= changesLeft) {
+        // The revisions of a shard have gaps, so only reading the log shows how many writes were missed.
+        if (missed > 0 && (missed <= changesLeft || store.state().isSharded())) {
             try {
                 log = store.reader().changes(revision, _ -> false, _ -> false);
                 return;

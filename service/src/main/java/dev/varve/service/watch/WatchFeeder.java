@@ -158,7 +158,7 @@ final class WatchFeeder implements AutoCloseable {
                 round = target;
             }
             while (changes.position() < target) {
-                if (changes.nextRecord((int) Math.min(WRITES_MAX, target - changes.position()))) {
+                if (changes.nextRecord(WRITES_MAX, target)) {
                     add(changes);
                 }
                 if (gatheredBytes > TASK_BYTES_MAX) {

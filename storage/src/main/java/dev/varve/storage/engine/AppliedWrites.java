@@ -1,9 +1,11 @@
 package dev.varve.storage.engine;
 
+import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.EntryScanner;
@@ -95,7 +97,12 @@ public final class AppliedWrites {
         T run() throws IOException;
     }
 
-    /** Reads one write after the other. A single node keeps the log that follows. Not thread-safe. */
+    /**
+     * Reads one write after the other. A single node keeps the log that follows. Not thread-safe.
+     *
+     * <p>The revisions of a shard have gaps. A raise counts as a write without changes, so a reader stops at each
+     * revision that was visible. While a write is read, {@link #revision} is the one just below that of the write.
+     */
     public final class Reader implements AutoCloseable {
 
         private final EntryScanner entries = log.scanner();
@@ -103,6 +110,12 @@ public final class AppliedWrites {
 
         /** Everything up to this revision was read. */
         private long revision;
+
+        private long commitRevision;
+        private long settledRevision;
+
+        /** The limit for the settled revision in the entry of the next write. */
+        private long settledLimit;
 
         /** The entry of the next write, or one before it; 0 if it was not searched yet. */
         private volatile long index;
@@ -132,6 +145,20 @@ public final class AppliedWrites {
         /** Returns the revision up to which everything was read. */
         public long revision() {
             return revision;
+        }
+
+        /** Returns the commit revision of the write that was read last, in whole or in part. */
+        public long commitRevision() {
+            return commitRevision;
+        }
+
+        /** Returns a revision that the commit revisions of all unread writes exceed. */
+        public long settledRevision() {
+            Applied now = applier.applied();
+            if (now.revision() == revision) { // The entry that has settled it may be before the start of this reader.
+                settledRevision = Math.max(settledRevision, now.settledRevision());
+            }
+            return settledRevision;
         }
 
         /**
@@ -181,8 +208,10 @@ public final class AppliedWrites {
                 moveOn();
                 return true;
             }
+            commitRevision = revision + 1;
             boolean more;
             do {
+                commitRevision = CommitRevision.namedBy(found, commitRevision);
                 sink.change(found);
                 more = found.next();
             } while (more && !found.first());
@@ -191,6 +220,7 @@ public final class AppliedWrites {
             if (more) {
                 frames = found;
             } else {
+                settledRevision = RevisionFrame.settledAfter(settledRevision, settledLimit, revision);
                 moveOn();
             }
             return true;
@@ -204,6 +234,10 @@ public final class AppliedWrites {
                 if (found == null) {
                     moveOn();
                 } else if (found.kind() == FrameKind.COMMIT && commitIndex == 0) {
+                    commitRevision = revision + 1;
+                    while (found.next()) {
+                        commitRevision = CommitRevision.namedBy(found, commitRevision);
+                    }
                     rewind(WriteParts.committedBy(found.payload()));
                 } else {
                     if (passedIndex != Long.MAX_VALUE) {
@@ -217,13 +251,18 @@ public final class AppliedWrites {
         private @Nullable FrameCursor findIn(RecordHeader header) throws IOException {
             FrameCursor found = entries.frames();
             long at = header.firstRevision() - 1;
+            settledLimit = RevisionFrame.SETTLES_ALL;
             while (found.next()) {
                 if (found.kind() == FrameKind.PART) {
                     passedIndex = Math.min(passedIndex, index);
                     return index < commitIndex ? found : null; // Only its commit proves that a part is not void.
                 }
-                at += found.first() ? 1 : 0;
-                if (at > revision) {
+                if (found.kind() == FrameKind.REVISION) {
+                    settledLimit = RevisionFrame.settledLimit(found);
+                }
+                at = found.revisionAfter(at);
+                if (at > revision && (found.first() || found.isRaise())) {
+                    revision = at - 1;
                     return found;
                 }
             }

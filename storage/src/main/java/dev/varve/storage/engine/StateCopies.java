@@ -1,10 +1,12 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreCopy;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.maintenance.Flusher;
+import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.manifest.ReplayStart;
 import dev.varve.storage.versions.Applier;
@@ -47,6 +49,19 @@ final class StateCopies {
         }
     }
 
+    /** Flushes, and links the checkpoint as the child of a split, which must be the last applied entry. */
+    void linkChild(ManifestEdit.Split split, ShardDirectories shards) throws IOException {
+        try (VersionEditor.Pinned pinned = pinFresh()) {
+            ManifestState parent = pinned.state().shipped();
+            if (parent.madeCheckpoint().appliedIndex() != split.index()) {
+                throw new IllegalStateException("the checkpoint at entry "
+                        + parent.madeCheckpoint().appliedIndex() + " is not the split at entry " + split.index());
+            }
+            log.seal(Set.copyOf(parent.segments()));
+            shards.link(new StoreCopy(directory.environment(), directory.path(), log.segments(), parent), split.mark());
+        }
+    }
+
     /**
      * Makes a checkpoint of everything that has been applied, and pins its files.
      *
@@ -67,9 +82,7 @@ final class StateCopies {
 
     /** A member has such a half after a restart, or from the leader's checkpoint, until Raft gives it the entry. */
     private static VersionEditor.Pinned whole(VersionEditor.Pinned pinned) throws IOException {
-        ReplayStart checkpoint = pinned.state().replayStart();
-        if (checkpoint != null
-                && pinned.state().tables().stream().anyMatch(table -> table.maxRevision() > checkpoint.revision())) {
+        if (!pinned.state().isWhole()) {
             pinned.close();
             throw new IOException(
                     "this node has only a part of a write; use another node, or wait until it has caught up");

@@ -3,15 +3,18 @@ package dev.varve.storage.engine;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.LogOwner;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
@@ -84,8 +87,10 @@ public final class StateMachine implements Closeable {
     private final UserChanges users = new UserChanges();
     private final NewDeadlines newDeadlines = new NewDeadlines();
     private final StateCopies copies;
+    private final SplitHalt halt;
     private final Holds holds;
     private final Quiet quiet;
+    private volatile long settledRevision;
     private volatile boolean closed;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
@@ -129,6 +134,7 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
+        this.halt = new SplitHalt(directory.manifest(), applier, copies);
         this.holds = new Holds(log, environment.ticker());
         this.quiet = new Quiet(environment.ticker(), () -> listener.load() + visible.readLoad(), holds::keepFiles);
         try {
@@ -141,6 +147,7 @@ public final class StateMachine implements Closeable {
                 apply(first, log.append(List.of(first))[0]);
             }
             users.publish(visible, applier.applied().revision());
+            settledRevision = applier.applied().settledRevision();
             newDeadlines.published();
             ValueSegments valueSegments = new ValueSegments(
                     environment.files(),
@@ -153,7 +160,7 @@ public final class StateMachine implements Closeable {
             valueSegments.open(found.values());
             directory.removeLeftovers(log);
             log.keepSpare();
-            Idleness idleness = new Idleness(environment.ticker(), visible::revision);
+            Idleness idleness = new Idleness(environment.ticker(), applier::writtenRevision);
             IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
@@ -168,7 +175,8 @@ public final class StateMachine implements Closeable {
                     tables,
                     values,
                     valueSegments,
-                    new ReadHorizon(visible::revision, () -> lastCheckpoint().revision(), snapshots),
+                    new ReadHorizon(
+                            visible::revision, () -> lastCheckpoint().revision(), snapshots, applier::writtenRevision),
                     mergePacer,
                     damages,
                     quiet,
@@ -198,12 +206,16 @@ public final class StateMachine implements Closeable {
      * @param entry its payload has plain checksums
      * @param position where the entry stands in the log
      * @throws IllegalStateException if the entry is not the next one, or if it is not yet on the device of this member.
-     *     Raft may commit an entry through two followers before the leader's own disk has it
+     *     Raft may commit an entry through two followers before the leader's own disk has it. Also thrown while a
+     *     {@linkplain #pendingSplit split is pending}
      */
     public void apply(LogEntry entry, long position) throws IOException {
         if (owner == LogOwner.GROUP && log.durableIndex() < entry.index()) {
             throw new IllegalStateException("entry " + entry.index() + " is applied although only entry "
                     + log.durableIndex() + " is on the device");
+        }
+        if (owner == LogOwner.GROUP) {
+            halt.requirePassed(entry.index());
         }
         EntryHead head =
                 new EntryHead(entry.type(), entry.index(), entry.term(), entry.timeMicros(), entry.firstRevision());
@@ -264,6 +276,7 @@ public final class StateMachine implements Closeable {
     /** Makes everything that has been applied visible. */
     public void publish() {
         users.publish(visible, applier.applied().revision());
+        settledRevision = applier.applied().settledRevision();
         newDeadlines.published();
         flushDeletes();
     }
@@ -293,6 +306,28 @@ public final class StateMachine implements Closeable {
         ClusterLevel.check(level, "the store");
         users.applying(frame);
         newDeadlines.applying(frame);
+        if (frame.kind() == FrameKind.SPLIT && owner == LogOwner.GROUP) {
+            halt.applying(frame);
+        }
+    }
+
+    /**
+     * Returns the split at which the store of a member is halted, or null. It is the last applied entry, also of a
+     * store that has just been opened. No further entry may be applied before {@link #linkChild}.
+     */
+    public @Nullable SplitMark pendingSplit() {
+        return halt.pending();
+    }
+
+    /**
+     * Flushes, links the state as a replica of the child of the {@linkplain #pendingSplit pending split}, and ends the
+     * halt. Links nothing if the node has or had such a replica, or if this member is none of the child's.
+     *
+     * @return whether the node has a replica of the child now
+     * @throws IOException if the disk is full, for example. The store stays halted, and the call may be repeated
+     */
+    public boolean linkChild(ShardDirectories shards) throws IOException {
+        return halt.link(shards);
     }
 
     /** Flushes everything that has been applied, and waits for that and for the memtables that are frozen meanwhile. */
@@ -498,6 +533,14 @@ public final class StateMachine implements Closeable {
     }
 
     /**
+     * A revision that the commit revisions of all writes exceed which are not visible yet. It never falls. Only in a
+     * shard can it stay below the visible revision. A reader asks for it before it reads.
+     */
+    public long settledRevision() {
+        return settledRevision;
+    }
+
+    /**
      * Registers the visible revision. It stays readable until {@link #releaseSnapshot}, or until it is older than the
      * options allow.
      */
@@ -613,6 +656,16 @@ public final class StateMachine implements Closeable {
     /** The {@link ClusterLevel} that the applied entries need. */
     public int clusterLevel() {
         return manifestState().clusterLevel();
+    }
+
+    /** The shard of which this store is a replica; 0 for the root, and without shards. */
+    public int shard() {
+        return manifestState().shard();
+    }
+
+    /** True for a shard, and for the root from its split on. Then revisions follow the clock, and have gaps. */
+    public boolean isSharded() {
+        return manifestState().isSharded();
     }
 
     /** Reports changes of users. */

@@ -99,7 +99,7 @@ public final class StateOpening {
     /** What the tables hold, from which the replay starts. */
     static Applied start(@Nullable ReplayStart checkpoint) {
         return checkpoint == null
-                ? new Applied(0, 0, 0, 0, 0, new byte[0], 0)
+                ? new Applied(0, 0, 0, 0, 0, new byte[0], 0, 0)
                 : new Applied(
                         checkpoint.appliedIndex(),
                         checkpoint.appliedTerm(),
@@ -107,7 +107,8 @@ public final class StateOpening {
                         checkpoint.timeMicros(),
                         0,
                         checkpoint.configuration(),
-                        checkpoint.configurationIndex());
+                        checkpoint.configurationIndex(),
+                        checkpoint.settledRevision());
     }
 
     /** Applies the entries of a log as they are read. The group replays the log of its member itself. */

@@ -95,15 +95,15 @@ public final class StoreRestore implements Closeable {
         }
         ByteBuffer payload = entry.payload();
         FrameCursor frames = FrameCursor.trusted(payload); // The log verifies the checksums.
-        int writes = 0;
+        long revision = entry.firstRevision() - 1;
         while (frames.next()) {
-            if (frames.first() && entry.firstRevision() + writes > lastRevision) {
+            revision = frames.revisionAfter(revision);
+            if (frames.first() && revision > lastRevision) {
                 payload = payload.slice(0, frames.offset()).order(payload.order());
                 break;
             }
-            writes += frames.first() ? 1 : 0;
         }
-        append(entry.type(), entry.timeMicros(), payload, writes);
+        append(entry.type(), entry.timeMicros(), payload);
     }
 
     /** Ends the replay, and lets cluster time jump forward as at the start of a server. Returns the time. */
@@ -118,7 +118,7 @@ public final class StoreRestore implements Closeable {
         ClusterClock clock = lead();
         long timeMicros = clock.stamp(frames, frames.frames() == 0);
         clock.jumpLogged();
-        append(RecordType.WRITES, timeMicros, frames.payload(), frames.writes());
+        append(RecordType.WRITES, timeMicros, frames.payload());
     }
 
     private ClusterClock lead() {
@@ -131,10 +131,11 @@ public final class StoreRestore implements Closeable {
         return clock;
     }
 
-    private void append(RecordType type, long timeMicros, ByteBuffer payload, int writes) throws IOException {
+    private void append(RecordType type, long timeMicros, ByteBuffer payload) throws IOException {
         long index = end.lastIndex() + 1;
-        group.add(new LogEntry(type, index, RestoreDirectory.TERM, timeMicros, end.nextRevision(), payload));
-        end = new LogState(index, RestoreDirectory.TERM, end.nextRevision() + writes, timeMicros);
+        LogEntry entry = new LogEntry(type, index, RestoreDirectory.TERM, timeMicros, end.nextRevision(), payload);
+        end = new LogState(index, RestoreDirectory.TERM, entry.lastRevision() + 1, timeMicros);
+        group.add(entry);
         groupBytes += RecordHeader.BYTES + payload.limit();
         if (groupBytes >= GROUP_BYTES) {
             commit();
@@ -171,8 +172,7 @@ public final class StoreRestore implements Closeable {
         append(
                 RecordType.CONFIGURATION,
                 end.timeMicros(),
-                RaftConfiguration.alone(node).toFrame().payload(),
-                0);
+                RaftConfiguration.alone(node).toFrame().payload());
         commit();
         state.abandonOpenWrite(); // The moment may lie within a large write.
         state.flush();

@@ -278,6 +278,10 @@ public final class IncomingState implements Closeable {
             throw new UnusableDirectoryException(
                     "a checkpoint of incarnation " + sent + " cannot replace a store of incarnation " + own);
         }
+        if (contents.state().shard() != before.shard()) {
+            throw new UnusableDirectoryException("a checkpoint of shard "
+                    + contents.state().shard() + " cannot replace a replica of shard " + before.shard());
+        }
     }
 
     /** Raises the member's term to that of the checkpoint's last entry if it is lower. A new term has no vote. */

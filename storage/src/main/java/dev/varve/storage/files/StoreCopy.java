@@ -4,6 +4,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
@@ -21,9 +22,9 @@ import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.Set;
 
 /**
  * Copies a store, as its manifest describes it at one moment, into a store of its own. Tables, value segments, and
@@ -31,12 +32,9 @@ import org.slf4j.LoggerFactory;
  * system. The segment that contains the checkpoint is copied up to the checkpoint. The manifest is new and has a new
  * incarnation, since the two stores diverge from here on.
  *
- * <p>The directory is filled under a temporary name, and renamed when it is complete and on the device. If the process
- * dies before, the next copy removes the leftovers.
+ * <p>The copy appears as an {@link AtomicDirectory}.
  */
 public final class StoreCopy {
-
-    private static final Logger logger = LoggerFactory.getLogger(StoreCopy.class);
 
     private final Environment environment;
     private final FileSystem files;
@@ -70,41 +68,42 @@ public final class StoreCopy {
      * @throws UnusableDirectoryException if the target is anything else
      */
     public void write(Path target) throws IOException {
-        Path parent = target.getParent();
-        Path name = target.getFileName();
-        if (parent == null || name == null) {
-            throw new UnusableDirectoryException(target + " cannot be the directory of a store");
-        }
-        if (files.exists(target) && !files.list(target).isEmpty()) {
-            throw new UnusableDirectoryException(
-                    "the directory " + target + " is not empty; give an empty one, or one that does not exist yet");
-        }
-        Path temporary = parent.resolve(name + FileName.TEMPORARY_SUFFIX);
-        requireOurs(temporary);
-        files.createDirectories(temporary);
-        AutoCloseable lock = lock(temporary);
-        try {
-            removeLeftovers(temporary);
-            fill(temporary);
-            files.rename(temporary, target);
-        } catch (IOException | RuntimeException e) {
-            abandon(temporary);
-            throw e;
-        } finally {
-            StoreDirectory.unlock(lock);
-        }
-        files.syncDirectory(parent);
+        new AtomicDirectory(files).write(target, this::fill);
     }
 
-    private AutoCloseable lock(Path temporary) throws IOException {
-        try {
-            return files.lock(temporary.resolve(FileName.LOCK));
-        } catch (FileSystem.LockedException e) {
-            throw e; // Another copy is being written there.
-        } catch (IOException e) {
-            abandon(temporary);
-            throw e;
+    /**
+     * Writes the child of a split, which is the last entry of the checkpoint. The child keeps the incarnation and the
+     * name of the member. Its log continues at the next index, and it has not voted in the term of that entry.
+     *
+     * <p>The state must be a {@linkplain ManifestState#shipped shipped} one whose segments are sealed. So the child
+     * shares only files that never change, and nothing is copied.
+     */
+    void writeChild(Path target, SplitMark mark) throws IOException {
+        new AtomicDirectory(files).write(target, directory -> fillChild(directory, mark));
+    }
+
+    private void fillChild(Path directory, SplitMark mark) throws IOException {
+        Set<Integer> origins = new HashSet<>(Set.of(state.identity().origin()));
+        for (FileName name : HeldFiles.names(state)) {
+            link(name, directory);
+            origins.add(FileName.origin(name.id()));
         }
+        int origin;
+        do {
+            origin = environment.random().nextInt();
+        } while (origins.contains(origin));
+        long logSegment = FileName.id(origin, 2);
+        LogCopy.writeEmpty(files, directory, state.storeId(), logSegment);
+        VoteFile.create(files, directory, state.storeId(), checkpoint.appliedTerm(), null)
+                .close();
+        files.syncDirectory(directory);
+        ManifestEdit.Identity identity = new ManifestEdit.Identity(
+                state.identity().incarnation(),
+                origin,
+                environment.wallMicros(),
+                state.identity().nodeId());
+        Manifest.create(files, directory, state.child(mark, identity, logSegment))
+                .close();
     }
 
     private void fill(Path directory) throws IOException {
@@ -172,44 +171,6 @@ public final class StoreCopy {
                 StoreFile to = files.create(copy)) {
             LogCopy.copy(from, to, from.size(), name);
             to.sync();
-        }
-    }
-
-    /** Throws unless all files can be leftovers of an earlier copy, so that no other files are deleted. */
-    private void requireOurs(Path temporary) throws IOException {
-        List<String> names = files.exists(temporary) ? files.list(temporary) : List.of();
-        for (String name : names) {
-            if (!name.equals(FileName.LOCK) && !isOurs(name)) {
-                throw new UnusableDirectoryException("the directory " + temporary + " is in the way: it holds " + name
-                        + ", which is not a file of a store; move or remove the directory");
-            }
-        }
-    }
-
-    private void removeLeftovers(Path temporary) throws IOException {
-        for (String name : files.list(temporary)) {
-            if (!name.equals(FileName.LOCK)) {
-                files.delete(temporary.resolve(name));
-            }
-        }
-    }
-
-    private static boolean isOurs(String name) {
-        String stem = name.endsWith(FileName.TEMPORARY_SUFFIX)
-                ? name.substring(0, name.length() - FileName.TEMPORARY_SUFFIX.length())
-                : name;
-        return FileName.parse(stem).isPresent();
-    }
-
-    /** Removes an incomplete copy as far as possible. */
-    private void abandon(Path temporary) {
-        try {
-            for (String name : files.list(temporary)) {
-                files.delete(temporary.resolve(name));
-            }
-            files.delete(temporary);
-        } catch (IOException e) {
-            logger.warn("cannot remove {}, which is no longer needed: {}", temporary, e.getMessage());
         }
     }
 }

@@ -326,10 +326,10 @@ public final class StoreDirectory implements Closeable {
             remove(segment.name());
         }
         if (names.contains(FileName.OUTGOING)) {
-            removeAll(path.resolve(FileName.OUTGOING));
+            removeAll(files(), path.resolve(FileName.OUTGOING));
         }
         if (names.contains(FileName.HELD)) {
-            removeAll(path.resolve(FileName.HELD));
+            removeAll(files(), path.resolve(FileName.HELD));
         }
         if (names.contains(RestoreDirectory.NAME)) {
             RestoreDirectory.removeWork(files(), path);
@@ -360,14 +360,15 @@ public final class StoreDirectory implements Closeable {
         return files;
     }
 
-    private void removeAll(Path held) throws IOException {
+    /** Removes a file, or a directory with its contents. */
+    static void removeAll(FileSystem files, Path tree) throws IOException {
         try {
-            files().delete(held);
+            files.delete(tree);
         } catch (DirectoryNotEmptyException e) {
-            for (String name : files().list(held)) {
-                removeAll(held.resolve(name));
+            for (String name : files.list(tree)) {
+                removeAll(files, tree.resolve(name));
             }
-            files().delete(held);
+            files.delete(tree);
         }
     }
 

@@ -36,8 +36,11 @@ public final class ClusterLevel {
     /** Allows writes that exceed one batch: patches of collections, and writes in several records. */
     public static final int LARGE_WRITES = 6;
 
+    /** Allows shards: revisions with gaps, and splits. A cluster that only has the level writes none of these. */
+    public static final int SHARDS = 7;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = LARGE_WRITES;
+    public static final int HIGHEST = SHARDS;
 
     private static final byte KIND = 5;
 
@@ -49,7 +52,7 @@ public final class ClusterLevel {
             case 0 -> "0.1.0";
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
             case EXPIRY, REDIS -> "0.3.0";
-            case LARGE_WRITES -> "0.4.0";
+            case LARGE_WRITES, SHARDS -> "0.4.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
@@ -77,6 +80,9 @@ public final class ClusterLevel {
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
+        if (FrameKind.isOfShards(frame.kind())) {
+            return SHARDS;
+        }
         if (frame.kind() == FrameKind.PART || frame.kind() == FrameKind.COMMIT) {
             return LARGE_WRITES;
         }

@@ -33,6 +33,8 @@ public record FileName(FileKind kind, long id) {
      * removes it.
      */
     public static final String HELD = "held";
+    /** The directory with the replicas of shards, in that of the root. It is no part of the root's store. */
+    public static final String SHARDS = "shards";
     /** The suffix of a file that is still being written. Opening a store removes such files. */
     public static final String TEMPORARY_SUFFIX = ".tmp";
 

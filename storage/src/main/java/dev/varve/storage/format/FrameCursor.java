@@ -112,7 +112,52 @@ public final class FrameCursor {
         if (expires && deadlineMicros() <= 0) {
             throw new CorruptionException(source(), (long) base + at, "a frame has the deadline " + deadlineMicros());
         }
+        if (FrameKind.isOfShards(kind()) && !isWellFormed()) {
+            throw new CorruptionException(
+                    source(), (long) base + at, "a frame of kind " + Byte.toUnsignedInt(kind()) + " is malformed");
+        }
         return true;
+    }
+
+    private boolean isWellFormed() {
+        return switch (kind()) {
+            case FrameKind.REVISION -> at == 0 && !first() && valueLength() >= RevisionFrame.VALUE_BYTES;
+            case FrameKind.COMMIT_REVISION -> valueLength() >= Long.BYTES;
+            default -> true;
+        };
+    }
+
+    /**
+     * Returns the revision of the log after the current frame. This is the one rule by which revisions are counted:
+     *
+     * <ul>
+     * <li>The first frame of a client write takes the next revision.
+     * <li>A {@link RevisionFrame} skips the revisions below its least one.
+     * <li>If that is the only frame of its entry, it skips at least one. So whatever an entry tells about revisions
+     *     reaches those who wait for the next revision.
+     * </ul>
+     *
+     * @param before the revision before this frame. Before the first one, that is the header's revision less one
+     */
+    public long revisionAfter(long before) {
+        if (kind() == FrameKind.REVISION) {
+            return Math.max(isRaise() ? before + 1 : before, RevisionFrame.leastRevision(this) - 1);
+        }
+        return first() ? before + 1 : before;
+    }
+
+    /** Moves to the end, and returns the revision after the last frame: see {@link #revisionAfter}. */
+    public long lastRevision(long before) throws CorruptionException, UnsupportedVersionException {
+        long revision = before;
+        while (next()) {
+            revision = revisionAfter(revision);
+        }
+        return revision;
+    }
+
+    /** True if this is a {@link RevisionFrame} that no write follows. */
+    public boolean isRaise() {
+        return kind() == FrameKind.REVISION && end == payload.limit();
     }
 
     private String source() {

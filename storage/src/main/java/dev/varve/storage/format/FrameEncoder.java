@@ -102,6 +102,21 @@ public final class FrameEncoder {
         return this;
     }
 
+    /** Returns a copy of the frames of one record that begins with a revision frame. */
+    public FrameEncoder behind(RevisionFrame stamp) {
+        FrameEncoder all = stamp.encode();
+        all.offsets = Arrays.copyOf(all.offsets, 1 + frames);
+        for (int i = 0; i < frames; i++) {
+            all.offsets[all.frames++] = all.sizeBytes() + offsets[i];
+        }
+        all.reserve(sizeBytes());
+        all.bytes.put(payload());
+        all.writes = writes;
+        all.addsData = addsData;
+        all.shrinks = shrinks;
+        return all;
+    }
+
     private void reserve(int more) {
         int needed = Math.addExact(bytes.position(), more);
         if (needed > bytes.capacity()) {

@@ -27,6 +27,16 @@ public final class FrameKind {
 
     /** Begins the record that makes the preceding parts a client write. */
     public static final byte COMMIT = (byte) 0x87;
+
+    /** Begins an entry in a sharded cluster: see {@link RevisionFrame}. */
+    public static final byte REVISION = (byte) 0x88;
+
+    /** Names the {@link CommitRevision} of its write. */
+    public static final byte COMMIT_REVISION = (byte) 0x89;
+
+    /** Makes its write a split: see {@link SplitMark}. */
+    public static final byte SPLIT = (byte) 0x8a;
+
     /** The request id of the client write that starts here. The key is the id, the value its fingerprint. Reserved. */
     public static final byte REQUEST = 0x06;
     /** A published message. The key is the channel, the value the message. The index skips it. */
@@ -36,6 +46,11 @@ public final class FrameKind {
 
     /** True if this version does not know the kind and must not skip it. */
     public static boolean isUnsupported(byte kind) {
-        return kind < 0 && (kind < PUT || kind == CHUNK || kind > COMMIT);
+        return kind < 0 && (kind < PUT || kind == CHUNK || kind > SPLIT);
+    }
+
+    /** True for the kinds that only a sharded cluster writes. */
+    static boolean isOfShards(byte kind) {
+        return kind >= REVISION && kind <= SPLIT;
     }
 }

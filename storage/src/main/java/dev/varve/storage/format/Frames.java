@@ -73,6 +73,11 @@ public final class Frames {
         return ((flags & EXPIRES) != 0 ? 8 : 0) + ((flags & CODEC_MASK) != 0 ? 4 : 0);
     }
 
+    /** True if the frame at {@code at} is the first of a client write. */
+    public static boolean isFirst(ByteBuffer source, int at) {
+        return (source.get(at + 5) & FIRST) != 0;
+    }
+
     /** Length of the whole frame at {@code at}. Can be any number, even negative, if the bytes are not a frame. */
     public static long length(ByteBuffer source, int at) {
         return HEADER_BYTES

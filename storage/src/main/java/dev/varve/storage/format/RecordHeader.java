@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * 16  u64  index of the entry (for a truncation or reset: see {@link RecordType})
  * 24  u64  term of the entry
  * 32  u64  cluster time, in microseconds since 1970
- * 40  u64  revision of the first client write in the record; of the next one to come, if there is none in it
+ * 40  u64  the log's next revision; the record's first write gets it, unless a {@link RevisionFrame} skips it
  * 48  u32  offset up to which this segment was known to be durable when the record was appended
  * 52  u32  number of frames
  * </pre>
@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param index index of the entry
  * @param term term of the entry
  * @param timeMicros cluster time in microseconds since 1970
- * @param firstRevision revision of its first client write
+ * @param firstRevision the next revision before this record: see {@link FrameCursor#revisionAfter}
  * @param durableOffset offset up to which this segment was known to be durable
  * @param frames number of frames
  */

@@ -14,6 +14,9 @@ import java.util.List;
  * commit = frame(COMMIT, value = parts:u32) frame*     this frame is the first of the write
  * </pre>
  *
+ * <p>In a sharded cluster a {@link RevisionFrame} precedes the commit. The commit also repeats the write's
+ * {@link CommitRevision}, so that readers know it before they read the parts.
+ *
  * <p>So only the commit takes a revision. Only configurations may stand between the records. Parts that no commit
  * follows are void. Immutable.
  */
@@ -33,6 +36,9 @@ public final class WriteParts {
     private final ByteBuffer payload;
     private final List<Cut> cuts = new ArrayList<>();
 
+    /** The commit revision that the write names, or 0. */
+    private long commitRevision;
+
     /**
      * Cuts the frames of one client write, which must not change any more.
      *
@@ -45,6 +51,10 @@ public final class WriteParts {
             if (next == frames.frames() || end(frames, next) - frames.offset(first) > room) {
                 cuts.add(new Cut(frames.offset(first), end(frames, next - 1) - frames.offset(first), next - first));
                 first = next;
+            }
+            int at = frames.offset(next - 1);
+            if (payload.get(at + 4) == FrameKind.COMMIT_REVISION) {
+                commitRevision = payload.getLong(at + Frames.HEADER_BYTES);
             }
         }
     }
@@ -89,7 +99,8 @@ public final class WriteParts {
 
     /** Returns new frames for the commit record. */
     public FrameEncoder commit() {
-        return mark(FrameKind.COMMIT, count());
+        FrameEncoder commit = mark(FrameKind.COMMIT, count());
+        return commitRevision == 0 ? commit : CommitRevision.add(commit, commitRevision);
     }
 
     private static FrameEncoder mark(byte kind, int number) {
@@ -111,9 +122,14 @@ public final class WriteParts {
     }
 
     private static int marked(ByteBuffer payload, byte kind) {
-        if (payload.limit() < MARK_BYTES || payload.get(4) != kind) {
+        int at = RevisionFrame.begins(payload) ? (int) Frames.length(littleEndian(payload), 0) : 0;
+        if (payload.limit() - at < MARK_BYTES || payload.get(at + 4) != kind) {
             return NONE;
         }
-        return payload.duplicate().order(ByteOrder.LITTLE_ENDIAN).getInt(Frames.HEADER_BYTES);
+        return littleEndian(payload).getInt(at + Frames.HEADER_BYTES);
+    }
+
+    private static ByteBuffer littleEndian(ByteBuffer payload) {
+        return payload.duplicate().order(ByteOrder.LITTLE_ENDIAN);
     }
 }

@@ -2,6 +2,7 @@ package dev.varve.storage.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
@@ -105,9 +106,16 @@ public final class GroupCommit implements AutoCloseable {
          * @param completion called when the write has ended, or null
          */
         public Write(FrameEncoder frames, boolean force, @Nullable Completion completion) {
+            this(frames, null, force, completion);
+        }
+
+        /** @param stamp begins the record that takes the revision; null for none */
+        public Write(
+                FrameEncoder frames, @Nullable RevisionFrame stamp, boolean force, @Nullable Completion completion) {
             this.frames = frames;
             this.parts = frames.parts();
-            this.lastRecord = parts == null ? frames : parts.commit();
+            FrameEncoder last = parts == null ? frames : parts.commit();
+            this.lastRecord = stamp == null ? last : last.behind(stamp);
             this.force = force;
             this.completion = completion;
         }

@@ -5,6 +5,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.WaitLog;
@@ -182,15 +183,19 @@ public final class Log implements Closeable {
         long term = Math.max(1, state.lastTerm());
         long revision = state.nextRevision();
         int frames = record.frames();
-        long time = clock.stamp(record, frames == 0);
-        LogState next = new LogState(index, term, revision + record.writes(), time);
-        long position = writer.append(
-                RecordType.WRITES, index, term, time, revision, record.payload(), record.frames(), record.claim());
+        long time = clock.stamp(record, record.writes() == 0);
+        ByteBuffer payload = record.payload();
+        long last = RevisionFrame.begins(payload)
+                ? FrameCursor.trusted(payload).lastRevision(revision - 1)
+                : revision - 1 + record.writes();
+        LogState next = new LogState(index, term, last + 1, time);
+        long position =
+                writer.append(RecordType.WRITES, index, term, time, revision, payload, record.frames(), record.claim());
         appended(next, position);
         if (record.frames() > frames) { // Otherwise the time may have jumped since this write got its own.
             clock.jumpLogged();
         }
-        write.placed(position, index, revision, time);
+        write.placed(position, index, Math.max(revision, last), time);
     }
 
     /** Records an appended entry. If that fails, so does the log: the next entry would get the same index. */
@@ -277,13 +282,13 @@ public final class Log implements Closeable {
                     "entry " + entry.index() + " does not follow entry " + state.lastIndex());
         }
         int frames = 0;
-        int writes = 0;
+        long revision = state.nextRevision() - 1;
         FrameCursor cursor = FrameCursor.plain(entry.payload());
         while (cursor.next()) {
             frames++;
-            writes += cursor.first() ? 1 : 0;
+            revision = cursor.revisionAfter(revision);
         }
-        LogState next = new LogState(entry.index(), entry.term(), state.nextRevision() + writes, entry.timeMicros());
+        LogState next = new LogState(entry.index(), entry.term(), revision + 1, entry.timeMicros());
         long position = writer.append(
                 entry.type(),
                 entry.index(),
@@ -325,7 +330,7 @@ public final class Log implements Closeable {
             }
             return new LogState(index, 0, next.firstRevision(), next.timeMicros());
         }
-        return new LogState(index, entry.term(), entry.firstRevision() + entry.writes(), entry.timeMicros());
+        return new LogState(index, entry.term(), entry.lastRevision() + 1, entry.timeMicros());
     }
 
     /** Durably truncates the whole log. The next entry will have index {@code after.lastIndex() + 1}. */
@@ -445,8 +450,7 @@ public final class Log implements Closeable {
     }
 
     /**
-     * Returns the revision of the first client write in the entry with this index. If the entry has none, returns the
-     * revision of the next client write.
+     * Returns the lowest revision that a client write can have in the entry with this index, or after it.
      *
      * @throws IllegalArgumentException if the log does not have the entry
      */

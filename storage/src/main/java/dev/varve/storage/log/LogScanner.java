@@ -30,7 +30,7 @@ public final class LogScanner {
     private int offset;
     private @Nullable RecordHeader header;
     private int recordOffset;
-    private int writes;
+    private long lastRevision;
     private ByteBuffer payload = ByteBuffer.allocate(0);
     private String trouble = "";
     private boolean ahead;
@@ -95,13 +95,13 @@ public final class LogScanner {
         int at = offset - windowStart;
         ByteBuffer frames = window.slice(at + RecordHeader.BYTES, candidate.length() - RecordHeader.BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN);
-        int begun = 0;
+        long revision = candidate.firstRevision() - 1;
         try {
             FrameCursor cursor = FrameCursor.salted(frames, segment.id(), offset + RecordHeader.BYTES);
             int count = 0;
             while (cursor.next()) {
                 count++;
-                begun += cursor.first() ? 1 : 0;
+                revision = cursor.revisionAfter(revision);
             }
             if (count != candidate.frames()) {
                 trouble = "a record has " + count + " frames instead of " + candidate.frames();
@@ -111,7 +111,7 @@ public final class LogScanner {
             trouble = e.reason();
             return false;
         }
-        writes = begun;
+        lastRevision = revision;
         header = candidate;
         recordOffset = offset;
         payload = frames;
@@ -168,9 +168,9 @@ public final class LogScanner {
         return payload;
     }
 
-    /** Returns the number of client writes in the current record. */
-    public int writes() {
-        return writes;
+    /** Returns the revision after the current record. */
+    public long lastRevision() {
+        return lastRevision;
     }
 
     /** Returns the offset of the current record. */

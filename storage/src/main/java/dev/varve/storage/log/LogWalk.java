@@ -59,7 +59,7 @@ final class LogWalk {
         if (header.type().isEntry()) {
             checkFollows(segment, scanner, header);
             entries.add(header.index(), LogPosition.of(segment.number(), scanner.recordOffset()));
-            long next = header.firstRevision() + scanner.writes();
+            long next = scanner.lastRevision() + 1;
             state = new LogState(header.index(), header.term(), next, header.timeMicros());
         } else if (header.type() == RecordType.TRUNCATION || header.type() == RecordType.RESET) {
             long kept = header.type() == RecordType.RESET ? 0 : header.index();

@@ -123,7 +123,7 @@ public final class Compactor implements AutoCloseable {
         this.snapshots = readers.snapshots();
         this.damages = damages;
         this.damaged = new DamagedTables(ticker, damages);
-        this.idleness = new Idleness(ticker, readers.visibleRevision());
+        this.idleness = new Idleness(ticker, readers.writtenRevision());
         for (int i = 1; i <= THREADS; i++) {
             threads.add(OwnedThread.patient("varve-compactor-" + i, this::run));
         }

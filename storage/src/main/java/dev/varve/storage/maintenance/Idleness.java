@@ -18,7 +18,7 @@ public final class Idleness {
 
     private long sinceNanos;
 
-    /** @param revision returns the last visible revision */
+    /** @param revision returns the revision of the last write */
     public Idleness(Ticker ticker, LongSupplier revision) {
         this.ticker = ticker;
         this.revision = revision;

@@ -1,7 +1,9 @@
 package dev.varve.storage.manifest;
 
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.format.VarInt;
@@ -28,7 +30,7 @@ import java.util.List;
  *                           segments (as signed numbers)
  * tag 0x86 table removed    u64 id
  * tag 0x87 checkpoint       u64 index, u64 term, u64 revision, u64 time, u64 segment, u32 offset,
- *                           bytes configuration, u64 configuration-index
+ *                           bytes configuration, u64 configuration-index, u64 settled-revision if it is lower
  * tag 0x08 closed           u64 segment, u32 offset
  * tag 0x89 log begins       u64 index, u64 revision, u64 segment, u32 offset
  * tag 0x8a table moved      u64 id, u8 level
@@ -38,6 +40,8 @@ import java.util.List;
  * tag 0x8e vote's store     u64 high half, u64 low half
  * tag 0x8f, 0x90            reserved for checkpoint and log of Raft groups other than 0
  * tag 0x91 level            u32 level
+ * tag 0x92 shard            u32 id
+ * tag 0x93 split            u64 index, bytes value-of-its-frame
  * bytes := varint length, the bytes
  * </pre>
  *
@@ -61,6 +65,8 @@ final class ManifestCodec {
     private static final int TABLE_WITH_RANGES_ADDED = 0x8d;
     private static final int VOTE_BELONGS_TO = 0x8e;
     private static final int LEVEL = 0x91;
+    private static final int SHARD = 0x92;
+    private static final int SPLIT = 0x93;
 
     /** An upper limit for valid levels, higher than any level in use. */
     private static final int MAX_LEVEL = 15;
@@ -103,6 +109,8 @@ final class ManifestCodec {
             case ManifestEdit.LogBegins ignored -> LOG_BEGINS;
             case ManifestEdit.VoteBelongsTo ignored -> VOTE_BELONGS_TO;
             case ManifestEdit.LevelRaised ignored -> LEVEL;
+            case ManifestEdit.ReplicaOf ignored -> SHARD;
+            case ManifestEdit.Split ignored -> SPLIT;
         };
     }
 
@@ -137,6 +145,11 @@ final class ManifestCodec {
                         .putLong(e.storeId().low())
                         .flip();
             case ManifestEdit.LevelRaised e -> buffer(4).putInt(e.level()).flip();
+            case ManifestEdit.ReplicaOf e -> buffer(4).putInt(e.shard()).flip();
+            case ManifestEdit.Split e -> {
+                byte[] mark = e.mark().encode();
+                yield put(buffer(13 + mark.length).putLong(e.index()), mark).flip();
+            }
             case ManifestEdit.LogBegins e ->
                 buffer(28)
                         .putLong(e.index())
@@ -182,7 +195,11 @@ final class ManifestCodec {
                 .putLong(c.timeMicros())
                 .putLong(c.segmentId())
                 .putInt(c.offset());
-        return put(b, c.configuration()).putLong(c.configurationIndex()).flip();
+        put(b, c.configuration()).putLong(c.configurationIndex());
+        if (c.settledRevision() != c.revision()) {
+            b.putLong(c.settledRevision());
+        }
+        return b.flip();
     }
 
     private static ByteBuffer buffer(int bytes) {
@@ -232,16 +249,7 @@ final class ManifestCodec {
                     edits.add(new ManifestEdit.ValueSegmentAdded(
                             new ValueSegmentInfo(b.getLong(), valueSegmentSize(b.getLong()), b.getLong())));
                 case VALUES_REMOVED -> edits.add(new ManifestEdit.ValueSegmentRemoved(b.getLong()));
-                case CHECKPOINT ->
-                    edits.add(new ManifestEdit.Checkpointed(new ReplayStart(
-                            b.getLong(),
-                            b.getLong(),
-                            b.getLong(),
-                            b.getLong(),
-                            b.getLong(),
-                            b.getInt(),
-                            bytes(b),
-                            b.getLong())));
+                case CHECKPOINT -> edits.add(new ManifestEdit.Checkpointed(checkpoint(b)));
                 case CLOSED -> edits.add(new ManifestEdit.Closed(b.getLong(), b.getInt()));
                 case LOG_BEGINS ->
                     edits.add(new ManifestEdit.LogBegins(b.getLong(), b.getLong(), b.getLong(), b.getInt()));
@@ -252,6 +260,8 @@ final class ManifestCodec {
                     ClusterLevel.check(level, manifest.toString());
                     edits.add(new ManifestEdit.LevelRaised(level));
                 }
+                case SHARD -> edits.add(new ManifestEdit.ReplicaOf(b.getInt()));
+                case SPLIT -> edits.add(new ManifestEdit.Split(b.getLong(), mark(bytes(b))));
                 default -> {
                     if ((tag & CRITICAL) != 0) {
                         throw new UnsupportedVersionException(
@@ -261,6 +271,30 @@ final class ManifestCodec {
             }
         }
         return edits;
+    }
+
+    private static ReplayStart checkpoint(ByteBuffer b) {
+        long index = b.getLong();
+        long term = b.getLong();
+        long revision = b.getLong();
+        return new ReplayStart(
+                index,
+                term,
+                revision,
+                b.getLong(),
+                b.getLong(),
+                b.getInt(),
+                bytes(b),
+                b.getLong(),
+                b.remaining() >= Long.BYTES ? b.getLong() : revision);
+    }
+
+    private static SplitMark mark(byte[] value) throws UnsupportedVersionException {
+        try {
+            return SplitMark.decode(value);
+        } catch (CorruptionException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
     }
 
     private static int level(byte level) {

@@ -1,5 +1,6 @@
 package dev.varve.storage.manifest;
 
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
@@ -29,6 +30,12 @@ public sealed interface ManifestEdit {
      * {@link dev.varve.storage.format.ClusterLevel}.
      */
     record LevelRaised(int level) implements ManifestEdit {}
+
+    /** The store is a replica of this shard. The root, and the store of a cluster without shards, has no such edit. */
+    record ReplicaOf(int shard) implements ManifestEdit {}
+
+    /** The entry with this index is the last split of the store's group. The checkpoint may still be before it. */
+    record Split(long index, SplitMark mark) implements ManifestEdit {}
 
     /** All file counts below this one have been used. */
     record FileCount(int next) implements ManifestEdit {}
@@ -64,7 +71,7 @@ public sealed interface ManifestEdit {
      * The first entry of the log that Raft may still need.
      *
      * @param index its index
-     * @param revision revision of its first client write; if it has none, the revision that the next write will get
+     * @param revision the next revision before it
      * @param segmentId the segment that has the entry, or will have it
      * @param offset offset of the entry in that segment
      */

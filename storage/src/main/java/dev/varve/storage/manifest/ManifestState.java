@@ -3,6 +3,8 @@ package dev.varve.storage.manifest;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.index.TableInfo;
@@ -35,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * @param voteStoreId id of the store in the header of the vote file
  * @param clusterLevel the {@link dev.varve.storage.format.ClusterLevel} that a version must be able to read to open the
  *     store
+ * @param shard the shard of which the store is a replica; 0 for the root, and without shards
+ * @param split the last split of the store's group; null if it has had none
  */
 public record ManifestState(
         StoreId storeId,
@@ -48,12 +52,14 @@ public record ManifestState(
         ManifestEdit.@Nullable Closed closed,
         ManifestEdit.@Nullable LogBegins logBegins,
         StoreId voteStoreId,
-        int clusterLevel) {
+        int clusterLevel,
+        int shard,
+        ManifestEdit.@Nullable Split split) {
 
     /** The state of a newly founded store. */
     static ManifestState founded(StoreId storeId, ManifestEdit.Identity identity) {
         return new ManifestState(
-                storeId, identity, 1, List.of(), List.of(), List.of(), Map.of(), null, null, null, storeId, 0);
+                storeId, identity, 1, List.of(), List.of(), List.of(), Map.of(), null, null, null, storeId, 0, 0, null);
     }
 
     /**
@@ -82,7 +88,9 @@ public record ManifestState(
                 copyClosed,
                 null,
                 storeId,
-                clusterLevel);
+                clusterLevel,
+                0,
+                null);
     }
 
     /**
@@ -106,7 +114,9 @@ public record ManifestState(
                 null,
                 null,
                 storeId,
-                clusterLevel);
+                clusterLevel,
+                shard,
+                split);
     }
 
     /**
@@ -118,18 +128,9 @@ public record ManifestState(
      * @param logSegment the empty segment, whose id this member has drawn last
      */
     public ManifestState replacedBy(ManifestState sent, long logSegment) {
-        ReplayStart there = sent.madeCheckpoint();
-        ReplayStart here = new ReplayStart(
-                there.appliedIndex(),
-                there.appliedTerm(),
-                there.revision(),
-                there.timeMicros(),
-                logSegment,
-                FileHeader.BYTES,
-                there.configuration(),
-                there.configurationIndex());
-        ManifestEdit.LogBegins begins = new ManifestEdit.LogBegins(
-                there.appliedIndex() + 1, there.revision() + 1, logSegment, FileHeader.BYTES);
+        ReplayStart here = sent.madeCheckpoint().at(logSegment, FileHeader.BYTES);
+        ManifestEdit.LogBegins begins =
+                new ManifestEdit.LogBegins(here.appliedIndex() + 1, here.revision() + 1, logSegment, FileHeader.BYTES);
         return new ManifestState(
                 sent.storeId,
                 identity,
@@ -142,7 +143,41 @@ public record ManifestState(
                 null,
                 begins,
                 voteStoreId,
-                sent.clusterLevel);
+                sent.clusterLevel,
+                shard,
+                sent.split);
+    }
+
+    /**
+     * The state of the child of a split, which is the last entry of this {@link #shipped} state. The child is like a
+     * new member that has installed the checkpoint.
+     *
+     * @param childIdentity its origin must be new
+     * @param logSegment the empty segment in which the child's log begins, with the last id that it has drawn
+     */
+    public ManifestState child(SplitMark mark, ManifestEdit.Identity childIdentity, long logSegment) {
+        Sum child = new Sum(founded(storeId, childIdentity).replacedBy(this, logSegment));
+        child.shard = mark.child();
+        child.split = null;
+        RaftConfiguration members = mark.members();
+        if (members != null) {
+            ByteBuffer frame = members.toFrame().payload();
+            byte[] configuration = new byte[frame.limit()];
+            frame.get(configuration);
+            child.replayStart = madeCheckpoint().with(configuration).at(logSegment, FileHeader.BYTES);
+        }
+        return child.state();
+    }
+
+    /** True for a shard, and for the root once shards are enabled. */
+    public boolean isSharded() {
+        return shard != 0 || split != null;
+    }
+
+    /** True if no table has a part of the entry after the checkpoint. */
+    public boolean isWhole() {
+        long revision = madeCheckpoint().revision();
+        return tables.stream().allMatch(table -> table.maxRevision() <= revision);
     }
 
     /**
@@ -200,6 +235,8 @@ public record ManifestState(
         private ManifestEdit.@Nullable LogBegins logBegins;
         private StoreId voteStoreId;
         private int clusterLevel;
+        private int shard;
+        private ManifestEdit.@Nullable Split split;
 
         Sum(ManifestState begin) {
             this.storeId = begin.storeId;
@@ -214,6 +251,8 @@ public record ManifestState(
             this.logBegins = begin.logBegins;
             this.voteStoreId = begin.voteStoreId;
             this.clusterLevel = begin.clusterLevel;
+            this.shard = begin.shard;
+            this.split = begin.split;
         }
 
         /** Adds an edit. Any edit after the log was closed means that it is open again. */
@@ -222,6 +261,8 @@ public record ManifestState(
             switch (edit) {
                 case ManifestEdit.VoteBelongsTo vote -> voteStoreId = vote.storeId();
                 case ManifestEdit.LevelRaised raised -> clusterLevel = Math.max(clusterLevel, raised.level());
+                case ManifestEdit.ReplicaOf replica -> shard = replica.shard();
+                case ManifestEdit.Split last -> split = last;
                 case ManifestEdit.Identity changed -> identity = changed;
                 case ManifestEdit.FileCount count -> nextFileCount = Math.max(nextFileCount, count.next());
                 case ManifestEdit.SegmentCreated created -> {
@@ -276,7 +317,9 @@ public record ManifestState(
                     closed,
                     logBegins,
                     voteStoreId,
-                    clusterLevel);
+                    clusterLevel,
+                    shard,
+                    split);
         }
     }
 
@@ -289,6 +332,12 @@ public record ManifestState(
         }
         if (clusterLevel > 0) { // The first released version refuses this edit, so it is written only if necessary.
             edits.add(new ManifestEdit.LevelRaised(clusterLevel));
+        }
+        if (shard != 0) {
+            edits.add(new ManifestEdit.ReplicaOf(shard));
+        }
+        if (split != null) {
+            edits.add(split);
         }
         edits.add(new ManifestEdit.FileCount(nextFileCount));
         segments.forEach(id -> edits.add(new ManifestEdit.SegmentCreated(id)));

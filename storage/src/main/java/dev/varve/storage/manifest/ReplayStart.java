@@ -11,6 +11,7 @@ package dev.varve.storage.manifest;
  * @param offset offset of the next entry in that segment; everything before it is durable
  * @param configuration the Raft configuration as of that entry, in the replication module's encoding
  * @param configurationIndex index of the entry that set the configuration; 0 if none did
+ * @param settledRevision the writes of later entries have higher commit revisions. Only a shard's is below its revision
  */
 public record ReplayStart(
         long appliedIndex,
@@ -20,7 +21,44 @@ public record ReplayStart(
         long segmentId,
         int offset,
         byte[] configuration,
-        long configurationIndex) {
+        long configurationIndex,
+        long settledRevision) {
+
+    /** A checkpoint whose revisions are all settled. */
+    public ReplayStart(
+            long appliedIndex,
+            long appliedTerm,
+            long revision,
+            long timeMicros,
+            long segmentId,
+            int offset,
+            byte[] configuration,
+            long configurationIndex) {
+        this(
+                appliedIndex,
+                appliedTerm,
+                revision,
+                timeMicros,
+                segmentId,
+                offset,
+                configuration,
+                configurationIndex,
+                revision);
+    }
+
+    /** The same checkpoint with another Raft configuration, as if its last entry had set it. */
+    ReplayStart with(byte[] newConfiguration) {
+        return new ReplayStart(
+                appliedIndex,
+                appliedTerm,
+                revision,
+                timeMicros,
+                segmentId,
+                offset,
+                newConfiguration,
+                appliedIndex,
+                settledRevision);
+    }
 
     /** The same checkpoint at another place of the log, with no entry in between. */
     public ReplayStart at(long newSegmentId, int newOffset) {
@@ -32,6 +70,7 @@ public record ReplayStart(
                 newSegmentId,
                 newOffset,
                 configuration,
-                configurationIndex);
+                configurationIndex,
+                settledRevision);
     }
 }

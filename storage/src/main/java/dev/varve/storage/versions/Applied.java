@@ -10,6 +10,7 @@ package dev.varve.storage.versions;
  * @param position {@link dev.varve.storage.log.LogPosition} from which a replay continues
  * @param configuration the last Raft configuration, in the replication module's encoding
  * @param configurationIndex index of its entry
+ * @param settledRevision the writes of later entries have higher commit revisions
  */
 public record Applied(
         long index,
@@ -18,4 +19,5 @@ public record Applied(
         long timeMicros,
         long position,
         byte[] configuration,
-        long configurationIndex) {}
+        long configurationIndex,
+        long settledRevision) {}

@@ -8,6 +8,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.CacheUpdates;
@@ -68,6 +69,12 @@ public final class Applier {
     /** Number of changes that no frozen memtable or table covers. Threads see it like {@link #coveredBytes}. */
     private int coveredRecords;
 
+    /** The revision of the last client write, as opposed to a raise. Threads see it like {@link #coveredBytes}. */
+    private long writtenRevision;
+
+    /** The limit for the settled revision in the entry that is being applied. */
+    private long settledLimit;
+
     /** False as long as neither a table nor a memtable has had a row of a collection. */
     private boolean mayHaveRows;
 
@@ -103,6 +110,7 @@ public final class Applier {
         this.open = new OpenWrite(segments);
         this.updates = new CacheUpdates(keys);
         this.applied = new AtomicReference<>(begin);
+        this.writtenRevision = begin.revision();
         byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
         this.mayHaveRows = versions.current().tables().all().stream()
                 .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0);
@@ -131,6 +139,12 @@ public final class Applier {
     /** How far the log has been applied. */
     public Applied applied() {
         return Objects.requireNonNull(applied.get());
+    }
+
+    /** The revision of the last client write. Unlike the applied revision, it stays while the store is only raised. */
+    public long writtenRevision() {
+        long applied = applied().revision(); // Read first, since this volatile read makes the other field visible.
+        return Math.min(applied, writtenRevision);
     }
 
     /** The last entry that was passed to this object. It is later than {@link #applied} within a large write. */
@@ -208,6 +222,7 @@ public final class Applier {
             partSteps.incrementAndGet();
             return;
         }
+        settledLimit = RevisionFrame.SETTLES_ALL;
         int parts = WriteParts.committedBy(payload);
         if (parts != WriteParts.NONE) {
             commit(entry, position, payload, saltedWith, parts);
@@ -259,7 +274,7 @@ public final class Applier {
         for (OpenWrite.Entry part : open.entries()) {
             if (part.configuration() == null) {
                 changes(
-                        entry.firstRevision(),
+                        revision,
                         part.position(),
                         open.read(part),
                         open.segment(part).id(),
@@ -315,8 +330,11 @@ public final class Applier {
             if (frames.first() || frames.kind() != FrameKind.RANGE_DELETE || ranges.size() >= RANGES_AT_ONCE) {
                 endRanges(start);
             }
+            revision = frames.revisionAfter(revision);
             if (frames.first()) {
-                revision++;
+                writtenRevision = revision;
+            } else if (frames.kind() == FrameKind.REVISION) {
+                settledLimit = RevisionFrame.settledLimit(frames);
             }
             if (frames.keyspace() != Frames.USER || (frames.flags() & ~Frames.FIRST) != 0) {
                 onSystem.applying(frames);
@@ -434,7 +452,8 @@ public final class Applier {
                 before.timeMicros(),
                 before.position(),
                 bytes,
-                entry.index()));
+                entry.index(),
+                before.settledRevision()));
     }
 
     private void finish(EntryHead entry, long revision, long position, int payloadBytes) {
@@ -448,7 +467,10 @@ public final class Applier {
                 entry.timeMicros(),
                 position + length,
                 before.configuration(),
-                before.configurationIndex()));
+                before.configurationIndex(),
+                revision > before.revision()
+                        ? RevisionFrame.settledAfter(before.settledRevision(), settledLimit, revision)
+                        : before.settledRevision()));
     }
 
     /** An action that must not see a partly applied entry. */
@@ -519,7 +541,8 @@ public final class Applier {
                         through.timeMicros(),
                         position,
                         through.configuration(),
-                        through.configurationIndex()),
+                        through.configurationIndex(),
+                        through.settledRevision()),
                 entryBytes);
         coveredBytes = 0;
         coveredRecords = 0;

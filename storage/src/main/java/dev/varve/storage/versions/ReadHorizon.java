@@ -13,8 +13,18 @@ import java.util.stream.LongStream;
  *     this revision until it knows again what is committed. Tables may already have a part of the next entry, whose
  *     changes must not replace what is visible then
  * @param snapshots the registered revisions
+ * @param writtenRevision returns the revision of the last client write: see {@link Applier#writtenRevision}
  */
-public record ReadHorizon(LongSupplier visibleRevision, LongSupplier checkpointRevision, SnapshotRegistry snapshots) {
+public record ReadHorizon(
+        LongSupplier visibleRevision,
+        LongSupplier checkpointRevision,
+        SnapshotRegistry snapshots,
+        LongSupplier writtenRevision) {
+
+    /** For a store in which every revision is that of a write. */
+    public ReadHorizon(LongSupplier visibleRevision, LongSupplier checkpointRevision, SnapshotRegistry snapshots) {
+        this(visibleRevision, checkpointRevision, snapshots, visibleRevision);
+    }
 
     /** The lowest revision that is read now or may be read later. */
     public long oldest() {

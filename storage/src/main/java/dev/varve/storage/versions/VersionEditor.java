@@ -345,7 +345,8 @@ public final class VersionEditor {
                 segment.id(),
                 LogPosition.offset(through.position()),
                 through.configuration(),
-                through.configurationIndex());
+                through.configurationIndex(),
+                through.settledRevision());
     }
 
     /**

@@ -164,7 +164,7 @@ class FrameCursorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0x80, 0x84, 0x88, 0xff})
+    @ValueSource(ints = {0x80, 0x84, 0x8b, 0xff})
     void aCriticalKindThatIsNotAppliedNeedsANewerVersion(int kind) {
         assertThatThrownBy(() -> FrameCursor.plain(frame(kind, 0, 0, 0, 14)).next())
                 .isInstanceOf(UnsupportedVersionException.class)

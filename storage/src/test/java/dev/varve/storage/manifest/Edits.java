@@ -1,6 +1,8 @@
 package dev.varve.storage.manifest;
 
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
@@ -54,6 +56,9 @@ final class Edits {
                 new ManifestEdit.Closed(1, 0x01020304),
                 new ManifestEdit.LogBegins(1, 2, 3, 4),
                 new ManifestEdit.TableAdded(tableWithRanges(2)),
-                new ManifestEdit.LevelRaised(ClusterLevel.HIGHEST));
+                new ManifestEdit.LevelRaised(ClusterLevel.HIGHEST),
+                new ManifestEdit.ReplicaOf(7),
+                new ManifestEdit.Split(3, new SplitMark(8, null)),
+                new ManifestEdit.Split(4, new SplitMark(9, RaftConfiguration.alone("a:1"))));
     }
 }

@@ -63,6 +63,18 @@ class ManifestCodecTest {
     }
 
     @Test
+    void theEditsOfShardsAreCriticalAndOnlyAnUnsettledCheckpointGrows() throws Exception {
+        assertThat(hex(new ManifestEdit.ReplicaOf(7))).isEqualTo("9204" + "07000000");
+        assertThat(hex(Edits.all().get(14))).isEqualTo("930d" + "0300000000000000" + "04" + "08000000");
+        ManifestEdit unsettled =
+                new ManifestEdit.Checkpointed(new ReplayStart(1, 2, 3, 4, 5, 6, new byte[] {7, 8}, 9, 2));
+        assertThat(hex(unsettled)).startsWith("873f").endsWith("0900000000000000" + "0200000000000000");
+        assertThat(decoded(ManifestCodec.encode(List.of(unsettled))))
+                .usingRecursiveComparison()
+                .isEqualTo(List.of(unsettled));
+    }
+
+    @Test
     void whatIsWrittenIsRead() throws Exception {
         assertThat(decoded(ManifestCodec.encode(Edits.all())))
                 .usingRecursiveComparison()

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RangeReaderTest {
 
     private static final int MISSING_SEGMENT = 99;
-    private static final Applied THROUGH = new Applied(1, 1, 1, 0, 0, new byte[0], 0);
+    private static final Applied THROUGH = new Applied(1, 1, 1, 0, 0, new byte[0], 0, 1);
 
     private final VersionSet versions = new VersionSet(8 << 20, Levels.of(List.of(), Map.of()));
     private long now;

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.condition.OS;
 class VersionSetTest {
 
     private static final int MEMTABLE_BYTES = 64 << 10;
-    private static final Applied THROUGH = new Applied(1, 1, 1, 0, 0, new byte[0], 0);
+    private static final Applied THROUGH = new Applied(1, 1, 1, 0, 0, new byte[0], 0, 1);
 
     private final VersionSet versions = new VersionSet(MEMTABLE_BYTES, Levels.of(List.of(table(1)), Map.of()));
     private final List<String> disposed = new ArrayList<>();
