@@ -11,6 +11,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -20,6 +21,7 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.testkit.SimulatedFileSystem;
@@ -233,6 +235,16 @@ final class Cluster implements Closeable {
             memberId = store.nodeId();
         }
         start(member, List.of(memberId));
+    }
+
+    /** Creates the stores as replicas of a shard. Called before {@link #found}. */
+    void beShard(int shard) throws IOException {
+        for (Member member : members()) {
+            try (StoreDirectory directory = StoreDirectory.open(
+                    environment(member), DIRECTORY, () -> new Founding(member.name, INCARNATION, false))) {
+                directory.manifest().append(List.of(new ManifestEdit.ReplicaOf(shard)));
+            }
+        }
     }
 
     private Store store(Member member) {

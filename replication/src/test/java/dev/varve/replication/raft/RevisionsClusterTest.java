@@ -62,6 +62,21 @@ class RevisionsClusterTest {
     }
 
     @Test
+    void everyEntryOfAShardFollowsTheClock() throws Exception {
+        cluster.beShard(7);
+        cluster.found();
+        Cluster.Member leader = cluster.leader();
+        long before = leader.state().log().clock().micros();
+
+        long next = propose(leader, 0, RevisionFrame.SETTLES_NOTHING);
+
+        assertThat(next).isBetween(before, leader.state().log().clock().micros());
+        assertThat(leader.state().visibleRevision()).isEqualTo(next - 1);
+        assertThat(leader.state().settledRevision()).isZero();
+        assertThat(Cluster.put(leader.node(), new byte[1], new byte[1]).join()).isGreaterThan(next);
+    }
+
+    @Test
     void allMembersCountTheSameRevisions() throws Exception {
         cluster.found();
         Cluster.Member leader = cluster.leader();
