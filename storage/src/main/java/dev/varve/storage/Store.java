@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StateOpening;
 import dev.varve.storage.files.Founder;
@@ -47,27 +48,23 @@ public class Store implements AutoCloseable {
      * @hidden
      */
     protected Store(Path directory, StoreOptions options, Environment environment) {
-        this(directory.toAbsolutePath(), options, environment, null);
+        this(directory.toAbsolutePath(), options, environment, null, resources(directory, options, environment));
     }
 
-    private Store(Path directory, StoreOptions options, Environment environment, @Nullable Founder founder) {
+    private Store(
+            Path directory,
+            StoreOptions options,
+            Environment environment,
+            @Nullable Founder founder,
+            NodeResources resources) {
         long begin = environment.ticker().nanos();
         this.directory = directory;
         this.options = options;
-        StateOptions sizes = new StateOptions(
-                options.segmentBytes(),
-                options.memtableBytes(),
-                options.checkpointBytes(),
-                options.checkpointRecords(),
-                options.inlineValueBytes(),
-                options.compression().codec(),
-                options.cacheBytes(),
-                options.snapshotAge().toNanos(),
-                options.logRetentionBytes());
+        StateOptions sizes = sizes(options);
         try {
             this.state = founder == null
-                    ? StateOpening.standalone(environment, directory, sizes, counters)
-                    : StateOpening.member(environment, directory, sizes, founder, counters);
+                    ? StateOpening.standalone(environment, directory, sizes, counters, resources)
+                    : StateOpening.member(environment, directory, sizes, founder, counters, resources);
             this.reader = new StoreReader(directory, state, counters, closed);
             try {
                 this.writer = new StoreWriter(options, state, counters, founder != null, reader::requireOpen);
@@ -79,6 +76,29 @@ public class Store implements AutoCloseable {
             throw StoreFailures.opening(directory, e);
         }
         this.openNanos = environment.ticker().nanos() - begin;
+    }
+
+    private static StateOptions sizes(StoreOptions options) {
+        return new StateOptions(
+                options.segmentBytes(),
+                options.memtableBytes(),
+                options.checkpointBytes(),
+                options.checkpointRecords(),
+                options.inlineValueBytes(),
+                options.compression().codec(),
+                options.cacheBytes(),
+                options.snapshotAge().toNanos(),
+                options.logRetentionBytes());
+    }
+
+    /**
+     * Creates what the stores of a node share. The options of a lone store then hold for all of them together.
+     *
+     * @param root the directory of the root's store
+     * @hidden
+     */
+    public static NodeResources resources(Path root, StoreOptions options, Environment environment) {
+        return new NodeResources(environment, root, sizes(options));
     }
 
     /**
@@ -102,13 +122,32 @@ public class Store implements AutoCloseable {
     }
 
     /**
+     * Opens one of the stores of a node.
+     *
+     * @hidden
+     */
+    public static Store open(Path directory, StoreOptions options, Environment environment, NodeResources resources) {
+        return new Store(directory.toAbsolutePath(), options, environment, null, resources);
+    }
+
+    /**
      * Opens the store of a member of a Raft group, or creates one as the founder says. It is read like any other store.
      * The group appends to its log and applies what is committed, through {@link #state}.
      *
      * @hidden
      */
     public static Store member(Path directory, StoreOptions options, Environment environment, Founder founder) {
-        return new Store(directory.toAbsolutePath(), options, environment, founder);
+        return member(directory, options, environment, founder, resources(directory, options, environment));
+    }
+
+    /**
+     * Opens the store of a member as one of the stores of a node.
+     *
+     * @hidden
+     */
+    public static Store member(
+            Path directory, StoreOptions options, Environment environment, Founder founder, NodeResources resources) {
+        return new Store(directory.toAbsolutePath(), options, environment, founder, resources);
     }
 
     /**

@@ -30,10 +30,10 @@ import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.ValueSegments;
 import dev.varve.storage.maintenance.Background;
-import dev.varve.storage.maintenance.IdleCache;
 import dev.varve.storage.maintenance.IdleFlush;
 import dev.varve.storage.maintenance.IdleShrink;
 import dev.varve.storage.maintenance.Idleness;
+import dev.varve.storage.maintenance.MemtableBudget;
 import dev.varve.storage.maintenance.MergePacer;
 import dev.varve.storage.maintenance.Quiet;
 import dev.varve.storage.maintenance.Repairer;
@@ -71,12 +71,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateMachine implements Closeable {
 
-    /** The limit for the filters of tables is the memory budget divided by this number. */
-    private static final int FILTERS_DIVISOR = 4;
-
     private final StoreDirectory directory;
     private final LogOwner owner;
     private final Log log;
+    private final NodeResources.Seat seat;
+    private final MemtableBudget.Account memtables;
     private final KeyCache keys;
     private final VersionSet versions;
     private final Applier applier;
@@ -94,23 +93,30 @@ public final class StateMachine implements Closeable {
     private volatile boolean closed;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
-    StateMachine(StoreDirectory directory, StateOptions options, LogOwner owner, StateListener listener)
+    StateMachine(
+            StoreDirectory directory,
+            StateOptions options,
+            LogOwner owner,
+            StateListener listener,
+            NodeResources.Seat seat)
             throws IOException {
+        this.seat = seat;
         this.directory = directory;
         this.damages = new Damages(directory::storeFiles);
         this.owner = owner;
         ManifestState found = directory.manifest().state();
         Environment environment = directory.environment();
         SegmentSet segments = new SegmentSet();
-        this.keys = new KeyCache(options.cacheBytes(), environment.heapBytes() / FILTERS_DIVISOR);
+        this.keys = seat.keys();
+        NodeResources node = seat.node();
         BlockCache cache = keys.blocks();
-        Function<TableInfo, TableReader> tables =
-                info -> new TableReader(environment.files(), directory.path(), found.storeId(), info, segments, cache);
+        Function<TableInfo, TableReader> tables = info -> new TableReader(
+                environment.files(), directory.path(), found.storeId(), info, segments, cache, keys.store());
         List<TableReader> known = found.tables().stream().map(tables).toList();
-        this.versions = new VersionSet(options.memtableBytes(), Levels.of(known, found.levels()));
+        this.versions = new VersionSet(options.memtableBytes(), Levels.of(known, found.levels()), node::isShared);
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
         ValueReader values = new ValueReader(segments);
-        this.visible = new VisibleState(versions, snapshots, values, keys);
+        this.visible = new VisibleState(versions, snapshots, values, keys, seat.readThreads());
         this.applier = new Applier(
                 options,
                 versions,
@@ -119,11 +125,17 @@ public final class StateMachine implements Closeable {
                 StateOpening.start(found.replayStart()),
                 upkeep::frozen,
                 this::applying);
+        this.memtables = seat.memtables(versions, applier, upkeep::flushes);
         this.pacer = new WritePacer(
-                environment.ticker(), () -> upkeep.flushDebt(applier), upkeep::mergeDebt, upkeep::spaceDebt);
-        MergePacer mergePacer = new MergePacer(environment.ticker(), pacer::waitsForMerges);
+                environment.ticker(),
+                () -> Math.max(upkeep.flushDebt(applier), memtables.debt()),
+                upkeep::mergeDebt,
+                upkeep::spaceDebt);
+        seat.count(new StoreUse(listener, visible, pacer));
+        MergePacer mergePacer = node.work().pacer();
         this.log = directory.openLog(
                 segments,
+                seat.disk(),
                 options,
                 owner,
                 StateOpening.replay(owner, applier, segments, users),
@@ -136,7 +148,7 @@ public final class StateMachine implements Closeable {
         this.copies = new StateCopies(directory, log, applier, upkeep);
         this.halt = new SplitHalt(directory.manifest(), applier, copies);
         this.holds = new Holds(log, environment.ticker());
-        this.quiet = new Quiet(environment.ticker(), () -> listener.load() + visible.readLoad(), holds::keepFiles);
+        this.quiet = new Quiet(environment.ticker(), node::load, holds::keepFiles);
         try {
             if (owner == LogOwner.STORE) {
                 applier.abandonOpenWrite();
@@ -156,7 +168,8 @@ public final class StateMachine implements Closeable {
                     directory.manifest()::nextFileId,
                     options.segmentBytes(),
                     options.codec(),
-                    segments);
+                    segments,
+                    seat.disk().valueBuffers());
             valueSegments.open(found.values());
             directory.removeLeftovers(log);
             log.keepSpare();
@@ -164,8 +177,6 @@ public final class StateMachine implements Closeable {
             IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
-            IdleCache idleCache = new IdleCache(
-                    environment.ticker(), listener::load, () -> keys.lookups() - visible.peekedBlocks(), keys::clear);
             upkeep.start(new Background(
                     directory,
                     options,
@@ -177,22 +188,26 @@ public final class StateMachine implements Closeable {
                     valueSegments,
                     new ReadHorizon(
                             visible::revision, () -> lastCheckpoint().revision(), snapshots, applier::writtenRevision),
-                    mergePacer,
+                    node.work(),
                     damages,
                     quiet,
                     () -> {
+                        memtables.look();
                         holds.look();
                         flushDeletes();
                         upkeep.releaseTruncated(log, lastCheckpoint());
                         idleFlush.look();
                         idleShrink.look();
-                        idleCache.look();
+                        node.look();
                     },
                     this::flush,
                     listener));
         } catch (IOException | RuntimeException | Error e) {
             upkeep.close();
             log.close();
+            for (TableReader table : versions.current().tables().all()) {
+                table.close(); // Its filter counts against the node's limit.
+            }
             throw e;
         }
     }
@@ -273,12 +288,13 @@ public final class StateMachine implements Closeable {
         return pacer.waits();
     }
 
-    /** Makes everything that has been applied visible. */
+    /** Makes everything that has been applied visible. May then wait for the flush of any store of the node. */
     public void publish() {
         users.publish(visible, applier.applied().revision());
         settledRevision = applier.applied().settledRevision();
         newDeadlines.published();
         flushDeletes();
+        memtables.applied();
     }
 
     /**
@@ -639,6 +655,11 @@ public final class StateMachine implements Closeable {
         return directory.environment();
     }
 
+    /** What this store shares with the other stores of its node. */
+    public NodeResources resources() {
+        return seat.node();
+    }
+
     /** What the manifest says. */
     public ManifestState manifestState() {
         return directory.manifest().state();
@@ -699,7 +720,7 @@ public final class StateMachine implements Closeable {
         return StateSizes.keptLogBytes(upkeep.background());
     }
 
-    /** Figures about the block cache. */
+    /** Figures about the block cache, which all stores of the node share. */
     public BlockCache.Figures cache() {
         return keys.blocks().figures();
     }
@@ -742,9 +763,9 @@ public final class StateMachine implements Closeable {
         return flushNeedsSpace() || log.space().onlyForDeletes();
     }
 
-    /** How many more bytes of log the disk can take; see {@link dev.varve.storage.log.LogSpace#room}. */
+    /** How many more bytes of log the disk can take; see {@link dev.varve.storage.log.LogSpace#part}. */
     public long logRoom() {
-        return log.space().room();
+        return log.space().part();
     }
 
     // ---------------------------------------------------------------------------------------------------- closing
@@ -770,6 +791,7 @@ public final class StateMachine implements Closeable {
         List<Closeable> files = new ArrayList<>(versions.current().tables().all());
         files.add(visible);
         files.add(log);
+        files.add(seat::leave);
         files.add(directory);
         IOException failure = null;
         for (Closeable file : files) {

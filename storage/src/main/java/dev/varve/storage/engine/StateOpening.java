@@ -36,8 +36,10 @@ public final class StateOpening {
      * @throws dev.varve.storage.format.UnsupportedVersionException if a newer version wrote it
      */
     public static StateMachine standalone(
-            Environment environment, Path path, StateOptions options, StateListener listener) throws IOException {
-        StateMachine state = open(StoreDirectory.open(environment, path, null), options, LogOwner.STORE, listener);
+            Environment environment, Path path, StateOptions options, StateListener listener, NodeResources resources)
+            throws IOException {
+        StateMachine state =
+                open(StoreDirectory.open(environment, path, null), options, LogOwner.STORE, listener, resources);
         state.log().clock().lead();
         ClusterTime.jump(state, environment.wallMicros());
         return state;
@@ -50,7 +52,12 @@ public final class StateOpening {
      * @throws IOException as {@link #standalone}
      */
     public static StateMachine member(
-            Environment environment, Path path, StateOptions options, Founder founder, StateListener listener)
+            Environment environment,
+            Path path,
+            StateOptions options,
+            Founder founder,
+            StateListener listener,
+            NodeResources resources)
             throws IOException {
         StoreDirectory directory = StoreDirectory.open(environment, path, founder);
         boolean grown = !isMember(directory);
@@ -62,7 +69,7 @@ public final class StateOpening {
             FoundingAgain.finish(directory, options, listener);
             directory = StoreDirectory.open(environment, path, founder);
         }
-        return open(directory, options, LogOwner.GROUP, listener);
+        return open(directory, options, LogOwner.GROUP, listener, resources);
     }
 
     private static boolean foundsAgain(StoreDirectory directory, Founder founder, boolean grown) throws IOException {
@@ -78,9 +85,20 @@ public final class StateOpening {
         return directory.manifest().state().identity().nodeId().indexOf(Founding.SEPARATOR) >= 0;
     }
 
-    /** Closes the directory if this fails. */
+    /** Opens a store with resources of its own. Closes the directory if this fails. */
     static StateMachine open(StoreDirectory directory, StateOptions options, LogOwner owner, StateListener listener)
             throws IOException {
+        return open(directory, options, owner, listener, null);
+    }
+
+    private static StateMachine open(
+            StoreDirectory directory,
+            StateOptions options,
+            LogOwner owner,
+            StateListener listener,
+            @Nullable NodeResources shared)
+            throws IOException {
+        NodeResources.Seat seat = null;
         try {
             if (owner == LogOwner.STORE && isMember(directory)) {
                 String node = directory.manifest().state().identity().nodeId();
@@ -89,8 +107,13 @@ public final class StateOpening {
                                 + "' of a cluster, and cannot be opened alone, because only the other nodes know which"
                                 + " writes are committed. Start the server with --node-id, --raft and --peers");
             }
-            return new StateMachine(directory, options, owner, listener);
+            seat = (shared != null ? shared : new NodeResources(directory.environment(), directory.path(), options))
+                    .join(directory.path());
+            return new StateMachine(directory, options, owner, listener, seat);
         } catch (IOException | RuntimeException | Error e) {
+            if (seat != null) {
+                seat.leave();
+            }
             directory.close();
             throw e;
         }

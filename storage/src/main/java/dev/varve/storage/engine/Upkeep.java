@@ -50,6 +50,12 @@ final class Upkeep implements AutoCloseable {
         return running == null ? 0 : running.flusher().debt(applier);
     }
 
+    /** True if frozen memtables can be expected to be flushed. */
+    boolean flushes() {
+        Background running = background;
+        return running != null && running.flusher().works();
+    }
+
     /** How far merges are behind. */
     double mergeDebt() {
         Background running = background;

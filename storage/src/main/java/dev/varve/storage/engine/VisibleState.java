@@ -5,6 +5,7 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
+import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.versions.RangeCover;
 import dev.varve.storage.versions.RangeLengths;
@@ -59,12 +60,13 @@ final class VisibleState implements Closeable {
     /** True if there may be such threads. Each sets it before it looks at the revision. */
     private volatile boolean awaited;
 
-    VisibleState(VersionSet versions, SnapshotRegistry snapshots, ValueReader values, KeyCache keys) {
+    VisibleState(
+            VersionSet versions, SnapshotRegistry snapshots, ValueReader values, KeyCache keys, ReadThreads threads) {
         this.versions = versions;
         this.snapshots = snapshots;
         this.values = values;
         this.keys = keys;
-        this.fetcher = new ValueFetcher(values);
+        this.fetcher = new ValueFetcher(values, threads);
     }
 
     /** Makes everything up to a revision visible. */
@@ -205,14 +207,14 @@ final class VisibleState implements Closeable {
         return rangeLengths.passedEntries();
     }
 
-    /** The number of lookups of blocks during {@link #peek}. */
-    long peekedBlocks() {
-        return peekedBlocks.get();
+    /** The lookups of keys so far, less the lookups of blocks during {@link #peek}. */
+    long lookups() {
+        return keys.lookups() - peekedBlocks.get();
     }
 
-    /** The load of readers so far, counted in lookups. */
-    long readLoad() {
-        return keys.lookups() - peekedBlocks() + (largeValueBytes.sum() + fetcher.fetchedBytes()) / LOAD_BYTES;
+    /** The load of reading large values and ranges so far, counted in lookups. */
+    long valueLoad() {
+        return (largeValueBytes.sum() + fetcher.fetchedBytes()) / LOAD_BYTES;
     }
 
     /** See {@link StateMachine#expect}. */
@@ -308,10 +310,9 @@ final class VisibleState implements Closeable {
                 rangeLengths);
     }
 
-    /** Ends the threads that fetch values, and wakes those that wait for a write. */
+    /** Wakes the threads that wait for a write. */
     @Override
     public void close() throws IOException {
         wake();
-        fetcher.close();
     }
 }

@@ -16,6 +16,7 @@ import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentRegistry;
 import dev.varve.storage.log.SegmentSet;
+import dev.varve.storage.log.SharedDisk;
 import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.log.VoteFile;
 import dev.varve.storage.manifest.Manifest;
@@ -218,7 +219,12 @@ public final class StoreDirectory implements Closeable {
 
     /** Opens and replays the log. A new log gets its first checkpoint. */
     public Log openLog(
-            SegmentSet segments, StateOptions options, LogOwner owner, Log.Replay replay, LogListener listener)
+            SegmentSet segments,
+            SharedDisk.Seat disk,
+            StateOptions options,
+            LogOwner owner,
+            Log.Replay replay,
+            LogListener listener)
             throws IOException {
         ManifestState state = manifest.state();
         LogConfig config = new LogConfig(
@@ -230,7 +236,8 @@ public final class StoreDirectory implements Closeable {
                 options.segmentBytes(),
                 new Registry(),
                 listener,
-                owner == LogOwner.STORE ? options.changeBytes() : 0);
+                owner == LogOwner.STORE ? options.changeBytes() : 0,
+                disk);
         Log log = Log.open(config, segments, start(state, owner), replay);
         try {
             if (state.replayStart() == null) {

@@ -59,7 +59,7 @@ final class BlockAccess {
      * @return false if {@code resident} is set and the block is not in memory
      */
     boolean open(BlockFile file, long offset, int size, boolean resident) throws IOException {
-        ticket = cache.find(file.name().id(), offset);
+        ticket = cache.find(file.number(), offset);
         if (ticket != BlockCache.NONE) {
             bytes = view(ticket);
             base = BlockCache.frameOf(ticket);

@@ -7,6 +7,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cache for the blocks of all tables of a store: verified and decompressed, in frames of equal size outside the
+ * The cache for the blocks of all tables of a node: verified and decompressed, in frames of equal size outside the
  * heap. A block that does not fit into a frame is never cached.
  *
  * <p><b>Eviction</b> follows S3-FIFO [1]. Each frame counts its hits, up to three.
@@ -36,10 +37,13 @@ import org.slf4j.LoggerFactory;
  * write nothing but the hit count. So any number of them read one block without slowing each other down, and none keeps
  * a frame from being reused.
  *
- * <p><b>Lent frames.</b> The {@link KeyCache} keeps its pages in frames of this cache. Such a frame joins the main
+ * <p><b>Lent frames.</b> Each {@link KeyCache} keeps its pages in frames of this cache. Such a frame joins the main
  * queue, and is evicted like a block.
  *
- * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the store is no longer reachable, so
+ * <p><b>Stores.</b> The tables of different stores may have the same id and other contents. So each opened table gets a
+ * {@linkplain #newFile number of its own}, which also names its store.
+ *
+ * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the cache is no longer reachable, so
  * never under a reader. {@link #clear} only discards its pages, which then read as zero. Besides the frame, a block
  * takes about 80 bytes of heap.
  *
@@ -87,8 +91,13 @@ public final class BlockCache {
     /** The next frame in the chain, or -1. */
     private static final int NEXT = 3;
 
-    /** The file of a lent frame. No table has this id. */
+    /** The file of a frame that is lent or free. No table has this number. */
     private static final long LENT = -1;
+
+    /** The number of a file has a counter in so many low bits, and its store above them. */
+    private static final int FILE_BITS = 40;
+
+    private static final long STORE_MASK = (1L << (Long.SIZE - 1 - FILE_BITS)) - 1;
 
     private static final VarHandle LONGS = MethodHandles.arrayElementVarHandle(long[].class);
     private static final VarHandle INTS = MethodHandles.arrayElementVarHandle(int[].class);
@@ -106,6 +115,7 @@ public final class BlockCache {
 
     private final ObjectPool<BlockAccess> access = new ObjectPool<>(() -> new BlockAccess(this));
     private final AtomicLong filterBytesLeft;
+    private final AtomicLong files = new AtomicLong();
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
 
@@ -130,10 +140,13 @@ public final class BlockCache {
     /** Number of ghosts so far. Guarded by this. */
     private int ghostTime;
 
-    /** Guarded by this. */
-    private Borrower borrower = frame -> {};
+    /** The user of each lent frame. Written under the monitor, before anything points into the frame. */
+    private final @Nullable Borrower[] borrowers;
 
-    /** The one user of lent frames. */
+    /** The frames that closed stores have left; null if there never were any. Guarded by this. */
+    private @Nullable FrameQueue free;
+
+    /** A user of lent frames. */
     interface Borrower {
 
         /** A frame is about to be reused. Called under the monitor of the cache. */
@@ -169,8 +182,14 @@ public final class BlockCache {
         this.ghosts = new long[table];
         this.frames = new long[FIELDS * capacity];
         this.counts = new byte[capacity];
+        this.borrowers = new Borrower[capacity];
         this.small = new FrameQueue(capacity);
         this.main = new FrameQueue(capacity);
+    }
+
+    /** Returns the number under which the blocks of a table are cached. No number is given twice. */
+    long newFile(long store) {
+        return (store & STORE_MASK) << FILE_BITS | files.incrementAndGet();
     }
 
     /** Reserves memory for the filter of a table; false if too little is left. */
@@ -188,7 +207,7 @@ public final class BlockCache {
     /**
      * Looks up a block.
      *
-     * @param file id of the table
+     * @param file the {@linkplain #newFile number} of the table
      * @param offset offset of the block in its file
      * @return a ticket for {@link #frameOf}, {@link #lengthOf} and {@link #holds}, or {@link #NONE}
      */
@@ -322,16 +341,22 @@ public final class BlockCache {
 
     /** Lends a frame until it is evicted. Returns its number, or a negative one if there is none. */
     synchronized int lend(Borrower to) {
-        borrower = to;
         int frame = freeFrame();
         if (frame < 0) {
             return frame;
         }
         invalidate(frame);
         frames[FIELDS * frame + FILE] = LENT;
+        borrowers[frame] = to;
         counts[frame] = 0;
         main.add(frame);
         return frame;
+    }
+
+    /** True if a frame is lent to this borrower. Without the monitor, the answer may be outdated. */
+    @SuppressWarnings("ReferenceEquality") // A borrower has no other identity.
+    boolean isLentTo(int frame, Borrower borrower) {
+        return borrowers[frame] == borrower;
     }
 
     private boolean contains(int slot, long file, long offset) {
@@ -345,6 +370,9 @@ public final class BlockCache {
 
     /** A frame that nothing points to: a new one, or that of an evicted block. Negative if there is none. */
     private int freeFrame() {
+        if (free != null && free.size() > 0) {
+            return free.take();
+        }
         if (used < available && (chunks[used >>> CHUNK_SHIFT] != null || allocate(used >>> CHUNK_SHIFT))) {
             used++;
             return used - 1;
@@ -433,8 +461,10 @@ public final class BlockCache {
 
     private int dropped(int frame) {
         int at = FIELDS * frame;
-        if (frames[at + FILE] == LENT) {
+        Borrower borrower = borrowers[frame];
+        if (borrower != null) {
             borrower.evicted(frame);
+            borrowers[frame] = null;
         } else {
             unlink(frame);
             usedBytes -= (int) frames[at + STATE];
@@ -468,19 +498,38 @@ public final class BlockCache {
         }
     }
 
-    /** Drops all blocks, and returns their memory to the system. The borrower must have given up its frames. */
+    /** Frees the blocks and the lent frames of a store, so that other stores get them without evicting anything. */
+    synchronized void drop(long store, Borrower borrower) {
+        for (FrameQueue queue : List.of(small, main)) {
+            for (int left = queue.size(); left > 0; left--) {
+                int frame = queue.take();
+                if (isLentTo(frame, borrower) || frames[FIELDS * frame + FILE] >>> FILE_BITS == (store & STORE_MASK)) {
+                    invalidate(dropped(frame));
+                    frames[FIELDS * frame + FILE] = LENT;
+                    free = free == null ? new FrameQueue(capacity) : free;
+                    free.add(frame);
+                } else {
+                    queue.add(frame);
+                }
+            }
+        }
+    }
+
+    /** Drops all blocks, and returns their memory to the system. The borrowers must have given up their frames. */
     synchronized void clear() {
         for (int frame = 0; frame < used; frame++) {
             if (frames[FIELDS * frame + FILE] != LENT) {
                 unlink(frame);
             }
             invalidate(frame);
+            borrowers[frame] = null;
         }
         for (int chunk = 0; chunk < Math.ceilDiv(used, CHUNK_FRAMES); chunk++) {
             LazyMemory.discard(MemorySegment.ofBuffer(memory(chunk)));
         }
         small.clear();
         main.clear();
+        free = null;
         used = 0;
         usedBytes = 0;
     }

@@ -18,8 +18,9 @@ import org.jspecify.annotations.Nullable;
  * @param name its name
  * @param sizeBytes its size
  * @param cache the cache for its blocks
+ * @param number its {@linkplain BlockCache#newFile number} there
  */
-record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache) implements Closeable {
+record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache, long number) implements Closeable {
 
     /** Like {@link StoreFile#read}, but reports a read error as damage. */
     int read(ByteBuffer target, long offset) throws IOException {
@@ -56,14 +57,14 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
             return null;
         }
         ByteBuffer block = BlockBuilder.open(target.flip(), name, offset, spare);
-        cache.add(name.id(), offset, block);
+        cache.add(number, offset, block);
         return block;
     }
 
     /** A copy of a block from the cache or the file; in {@code target} if that is large enough. */
     ByteBuffer copy(long offset, int length, ByteBuffer target) throws IOException {
         long ticket;
-        while ((ticket = cache.find(name.id(), offset)) != BlockCache.NONE) {
+        while ((ticket = cache.find(number, offset)) != BlockCache.NONE) {
             ByteBuffer copy = fitting(target, BlockCache.FRAME_BYTES);
             int bytes = cache.lengthOf(ticket);
             if (bytes <= copy.capacity()) {
@@ -105,6 +106,6 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
     @Override
     public void close() throws IOException {
         file.close();
-        cache.forget(name.id());
+        cache.forget(number);
     }
 }

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * ({@link KeyRecord}) in pages. The pages are frames of the {@link BlockCache}, so keys and blocks share one budget and
  * one policy of eviction.
  *
+ * <p>Each open store has its own object. The stores of a node share the hash table and the frames
+ * ({@link CacheMemory}). A page has the records of one store, and no store accepts a record from another one's page.
+ *
  * <p><b>Invariant:</b> a record has the newest applied entry of its key, unless a {@linkplain RangeFloors floor} is
  * above it. A tombstone stands for an absent key.
  *
@@ -27,14 +30,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeyCache {
 
-    /** The hash table takes this part of the memory. */
-    private static final int TABLE_DIVISOR = 16;
-
-    /** A smaller cache has two buckets. */
-    private static final long SMALL_BYTES = 64 << 10;
-
-    private static final int BUCKETS_MAX = 1 << 21;
-
     /** One in 2^n misses is added while keys are being evicted, or if the key is absent. */
     private static final int SAMPLE_BITS = 2;
 
@@ -48,6 +43,11 @@ public final class KeyCache {
 
     private final BlockCache blocks;
     private final KeyBuckets buckets;
+    private final long store;
+
+    /** Changes the hashes, so that stores with the same keys do not displace each other. */
+    private final long salt;
+
     private final RangeFloors floors = new RangeFloors();
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
@@ -59,8 +59,11 @@ public final class KeyCache {
     /** The revision of the last change whose report has started. */
     private volatile long written;
 
-    /** False until the first key is offered, and again after {@link #clear}. */
+    /** False until the first key is offered, and again after {@link #cleared}. */
     private volatile boolean used;
+
+    /** Guarded by {@link #blocks}. */
+    private boolean closed;
 
     /** The page that takes new records, or -1. Guarded by {@link #blocks}. */
     private int openPage = -1;
@@ -86,17 +89,17 @@ public final class KeyCache {
      */
     public record Figures(long hits, long misses, long bytes) {}
 
-    /**
-     * Creates a cache of keys together with its block cache.
-     *
-     * @param bytes memory for the hash table, the pages and the blocks
-     * @param filterBytes see {@link BlockCache#BlockCache(long, long)}
-     */
-    public KeyCache(long bytes, long filterBytes) {
-        int count =
-                bytes < SMALL_BYTES ? 2 : (int) Math.min(BUCKETS_MAX, bytes / TABLE_DIVISOR / KeyBuckets.BUCKET_BYTES);
-        this.buckets = new KeyBuckets(count);
-        this.blocks = new BlockCache(Math.max(0, bytes - (long) count * KeyBuckets.BUCKET_BYTES), filterBytes);
+    /** @param store a number that no other store of the node has had */
+    KeyCache(BlockCache blocks, KeyBuckets buckets, long store) {
+        this.blocks = blocks;
+        this.buckets = buckets;
+        this.store = store;
+        this.salt = store * 0x9E3779B97F4A7C15L;
+    }
+
+    /** The number under which the store's blocks are cached. */
+    public long store() {
+        return store;
     }
 
     /** The cache of blocks that shares the memory. */
@@ -111,24 +114,29 @@ public final class KeyCache {
         }
     }
 
-    /** Number of lookups of keys and blocks so far. */
+    /** Number of lookups of keys so far. */
     public long lookups() {
-        return hits.sum() + misses.sum() + blocks.lookups();
+        return hits.sum() + misses.sum();
     }
 
-    /** Drops all keys and blocks, and returns their memory to the system. Concurrent readers get a miss. */
-    public void clear() {
-        synchronized (blocks) {
-            if (used) {
-                buckets.clear();
-                used = false;
-            }
-            openPage = -1;
-            pages = 0;
-            pressure = 0;
-            VarHandle.releaseFence(); // A reader that sees a discarded page also sees the changed buckets.
-            blocks.clear();
-        }
+    /** Notes that the buckets have been cleared. The caller holds the monitor of the block cache. */
+    void cleared() {
+        used = false;
+        openPage = -1;
+        pages = 0;
+        pressure = 0;
+    }
+
+    /** Frees the store's pages and blocks, and adds no more keys. The caller holds the monitor of the block cache. */
+    void close() {
+        closed = true;
+        blocks.drop(store, borrower);
+    }
+
+    /** True if the record at a place is this store's, and has the key. */
+    private boolean isRecordOf(long place, byte[] indexKey, int length) {
+        return blocks.isLentTo((int) (place / PAGE_BYTES), borrower)
+                && KeyRecord.hasKey(page(place), offset(place), indexKey, length);
     }
 
     private ByteBuffer page(long place) {
@@ -152,7 +160,7 @@ public final class KeyCache {
      */
     public @Nullable IndexEntry get(
             byte[] indexKey, long hash, long revision, long version, Predicate<IndexEntry> wantsValue) {
-        IndexEntry entry = used ? read(indexKey, hash, revision, version, wantsValue) : null;
+        IndexEntry entry = used ? read(indexKey, hash ^ salt, revision, version, wantsValue) : null;
         (entry == null ? misses : hits).increment();
         return entry;
     }
@@ -167,11 +175,11 @@ public final class KeyCache {
             return null;
         }
         long place = KeyBuckets.place(contents);
-        ByteBuffer page = page(place);
-        int at = offset(place);
-        if (!KeyRecord.hasKey(page, at, indexKey, indexKey.length)) {
+        if (!isRecordOf(place, indexKey, indexKey.length)) {
             return null;
         }
+        ByteBuffer page = page(place);
+        int at = offset(place);
         IndexEntry entry = KeyRecord.entry(page, at);
         if (entry.revision() > revision || floors.isAbove(indexKey, KeyRecord.noted(page, at))) {
             return null;
@@ -199,6 +207,7 @@ public final class KeyCache {
         }
         long sum = 0;
         for (int i = 0; i < count; i++) {
+            hashes[i] ^= salt;
             sum += buckets.get(buckets.bucket(hashes[i]));
         }
         int found = 0;
@@ -230,7 +239,8 @@ public final class KeyCache {
      * @param version number of the version that was read
      */
     public void offer(
-            byte[] indexKey, long hash, @Nullable IndexEntry found, boolean withValue, long revision, long version) {
+            byte[] indexKey, long keyHash, @Nullable IndexEntry found, boolean withValue, long revision, long version) {
+        long hash = keyHash ^ salt;
         boolean absent = found == null || found.isTombstone();
         if (written > revision || indexKey.length > KeyRecord.KEY_BYTES_MAX || blocks.chunkCount() == 0) {
             return;
@@ -243,6 +253,9 @@ public final class KeyCache {
                 found == null || absent ? new IndexEntry(EntryKind.TOMBSTONE, revision, 0, 0, 0, null) : found;
         ByteBuffer bytes = value == null ? null : ByteBuffer.wrap(value);
         synchronized (blocks) {
+            if (closed) {
+                return;
+            }
             if (!used) {
                 used = true;
             }
@@ -252,7 +265,7 @@ public final class KeyCache {
             long place = slot == KeyBuckets.NONE ? -1 : KeyBuckets.place(buckets.get(slot));
             if (place < 0
                     || KeyRecord.size(page(place), offset(place)) < size
-                    || !KeyRecord.hasKey(page(place), offset(place), indexKey, indexKey.length)) {
+                    || !isRecordOf(place, indexKey, indexKey.length)) {
                 place = append(indexKey, size);
             }
             if (place < 0) {
@@ -327,7 +340,7 @@ public final class KeyCache {
         long end = place + PAGE_BYTES;
         ByteBuffer page = page(place);
         for (; place < end && KeyRecord.size(page, offset(place)) > 0; place += KeyRecord.size(page, offset(place))) {
-            long hash = BloomFilter.hash(lockedKey, KeyRecord.copyKey(page, offset(place), lockedKey));
+            long hash = BloomFilter.hash(lockedKey, KeyRecord.copyKey(page, offset(place), lockedKey)) ^ salt;
             long bucket = buckets.bucket(hash);
             long slot = buckets.find(bucket, hash);
             if (slot != KeyBuckets.NONE && KeyBuckets.place(buckets.get(slot)) == place) {
@@ -358,7 +371,8 @@ public final class KeyCache {
     }
 
     /** False if a change of the key with this hash need not be reported to {@link #update}. */
-    boolean mayHold(long hash) {
+    boolean mayHold(long keyHash) {
+        long hash = keyHash ^ salt;
         long bucket = buckets.bucket(hash);
         return (buckets.sequence(bucket) & 1) != 0 || buckets.find(bucket, hash) != KeyBuckets.NONE;
     }
@@ -368,7 +382,8 @@ public final class KeyCache {
      *
      * @param version number of a version whose memtable has the node
      */
-    void update(Nodes nodes, int node, long hash, long version) {
+    void update(Nodes nodes, int node, long keyHash, long version) {
+        long hash = keyHash ^ salt;
         long bucket = buckets.bucket(hash);
         long slot = buckets.find(bucket, hash);
         if (slot == KeyBuckets.NONE) {
@@ -378,7 +393,7 @@ public final class KeyCache {
         ByteBuffer page = page(place);
         nodes.copyKey(node, lockedKey);
         buckets.beginChange(bucket);
-        if (KeyRecord.hasKey(page, offset(place), lockedKey, nodes.keyLength(node))) {
+        if (isRecordOf(place, lockedKey, nodes.keyLength(node))) {
             IndexEntry entry = nodes.entry(node, false);
             KeyRecord.set(
                     page, offset(place), entry, nodes.buffer(), nodes.valueOffset(node), entry.revision(), version);

@@ -83,6 +83,7 @@ public final class Memtable {
     private final AtomicInteger rows = new AtomicInteger();
 
     private final AtomicLong usedBytes = new AtomicLong();
+    private final AtomicLong logBytes = new AtomicLong();
     /** The number of entries up to which each batch is linked at its end. */
     private volatile int orderedUntil;
 
@@ -348,6 +349,16 @@ public final class Memtable {
     /** Bytes in use. */
     public long usedBytes() {
         return usedBytes.get();
+    }
+
+    /** Records how much log the memtable covers. Only the thread that adds may call this. */
+    public void covers(long bytes) {
+        logBytes.setRelease(bytes);
+    }
+
+    /** Bytes of log that the memtable covers. */
+    public long logBytes() {
+        return logBytes.get();
     }
 
     /** The memory, for reuse by another memtable when nobody reads this one any more. */

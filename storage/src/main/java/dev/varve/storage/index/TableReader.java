@@ -51,6 +51,7 @@ public final class TableReader implements Closeable {
     private final SegmentSet segments;
     private final TableInfo info;
     private final BlockCache cache;
+    private final long cacheNumber;
     private volatile @Nullable OpenTable loaded;
 
     /** Read on first use. */
@@ -62,14 +63,27 @@ public final class TableReader implements Closeable {
     /** Memory reserved for the filter. Guarded by this. */
     private int filterBytes;
 
+    /** Creates a reader with a cache that no other store uses. */
+    public TableReader(
+            FileSystem files, Path directory, StoreId storeId, TableInfo info, SegmentSet segments, BlockCache cache) {
+        this(files, directory, storeId, info, segments, cache, 0);
+    }
+
     /**
      * @param directory directory of the table
      * @param info the metadata of the table in the manifest
      * @param segments the segments that its entries point to
      * @param cache the cache for its blocks
+     * @param store the {@linkplain KeyCache#store number of its store} in that cache
      */
     public TableReader(
-            FileSystem files, Path directory, StoreId storeId, TableInfo info, SegmentSet segments, BlockCache cache) {
+            FileSystem files,
+            Path directory,
+            StoreId storeId,
+            TableInfo info,
+            SegmentSet segments,
+            BlockCache cache,
+            long store) {
         this.files = files;
         this.name = new FileName(FileKind.TABLE, info.id());
         this.path = directory.resolve(name.toString());
@@ -77,6 +91,7 @@ public final class TableReader implements Closeable {
         this.segments = segments;
         this.info = info;
         this.cache = cache;
+        this.cacheNumber = cache.newFile(store);
     }
 
     /** The metadata of the table in the manifest. */
@@ -124,7 +139,7 @@ public final class TableReader implements Closeable {
         }
         try {
             long size = file.size();
-            BlockFile blocks = new BlockFile(file, name, size, cache);
+            BlockFile blocks = new BlockFile(file, name, size, cache, cacheNumber);
             ByteBuffer header = ByteBuffer.allocate(FileHeader.BYTES);
             blocks.read(header, 0);
             FileHeader.check(header.flip(), name, storeId);
@@ -272,7 +287,7 @@ public final class TableReader implements Closeable {
                     }
                     if (access.holds()) {
                         if (entry != null && KeyCache.replacesBlock(indexKey, entry)) {
-                            cache.discount(name.id(), offset);
+                            cache.discount(cacheNumber, offset);
                         }
                         return entry != null || found ? entry : findBehind(table, indexKey, maxRevision, resident);
                     }

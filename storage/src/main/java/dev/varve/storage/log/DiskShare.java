@@ -1,6 +1,7 @@
 package dev.varve.storage.log;
 
 import dev.varve.storage.io.IoErrors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Divides the disk between the log, and tables and value segments: the size of the next log segment, and the reserve
@@ -10,8 +11,9 @@ import dev.varve.storage.io.IoErrors;
  * @param storedBytes size of all segments of the store
  * @param freeBytes free space of the disk
  * @param segmentBytes largest usual size of a segment; a larger one is created only for a larger record
+ * @param division the store's part of a {@link SharedDisk}; null if the store is alone
  */
-record DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
+record DiskShare(long storedBytes, long freeBytes, int segmentBytes, SharedDisk.@Nullable Division division) {
 
     /** Size of the first segments of a new store. */
     static final int FIRST_BYTES = 256 << 10;
@@ -28,8 +30,16 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
      */
     private static final int DISK_PARTS = 8;
 
+    /** Creates the share of a store that is alone. */
+    DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
+        this(storedBytes, freeBytes, segmentBytes, null);
+    }
+
     /** Returns the largest size of a segment on this disk. */
-    private int largest() {
+    int largest() {
+        if (division != null) {
+            return division.largestBytes();
+        }
         long part = storedBytes / DISK_PARTS + freeBytes / DISK_PARTS;
         return (int) Math.min(segmentBytes, Math.max(LEAST_BYTES, part));
     }
@@ -38,7 +48,7 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
      * Returns the space that the log leaves for tables and value segments. Without it, no space could ever be freed.
      */
     long workBytes() {
-        return largest() / 2;
+        return division != null ? division.workBytes() : largest() / 2;
     }
 
     /** Returns the part of the log that is reserved for deletes: 8 MiB, or a sixteenth of the disk if that is less. */
@@ -48,7 +58,12 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
 
     /** Returns how much more log can be allocated. */
     long room() {
-        return Math.max(0, freeBytes - workBytes());
+        return division != null ? division.roomBytes() : Math.max(0, freeBytes - workBytes());
+    }
+
+    /** Returns how much of {@link #room} remains if the other stores of the disk take their parts. */
+    long part() {
+        return division != null ? division.partBytes() : room();
     }
 
     /** Returns the smallest size of a segment that must hold this many bytes. */
@@ -65,11 +80,15 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
      */
     int next(int needed, long available) throws IoErrors.DiskFullException {
         long wanted = Math.min(largest(), Math.max(storedBytes, FIRST_BYTES));
-        long size = Math.max(needed, Math.min(wanted, available));
         int least = least(needed);
+        if (division != null) {
+            wanted = Math.min(wanted, Math.max(least, part()));
+        }
+        long size = Math.max(needed, Math.min(wanted, available));
         if (size > available || size < least) {
             throw new IoErrors.DiskFullException("the log needs " + least + " more bytes, and " + freeBytes
-                    + " are free, of which " + workBytes() + " are reserved for tables and collection");
+                    + " are free, of which " + workBytes() + " are reserved for tables and collection"
+                    + (division == null ? "" : ", and more for the deletes of other shards"));
         }
         return (int) size;
     }

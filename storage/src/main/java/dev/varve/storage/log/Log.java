@@ -83,7 +83,8 @@ public final class Log implements Closeable {
                 config.storeId(),
                 config.segmentBytes(),
                 config.registry(),
-                segments);
+                segments,
+                config.disk());
         try {
             RecoveredLog found = new LogRecovery(config, segments, allocator, entries, replay, start).recover();
             LogState end = found.state();

@@ -18,6 +18,7 @@ import java.nio.file.Path;
  * @param listener notified of fsyncs
  * @param changeBytes the most log that a single node keeps for those who follow its changes; 0 for none, and for a
  *     member of a group
+ * @param disk the store's place among those that share the disk
  */
 public record LogConfig(
         FileSystem files,
@@ -28,9 +29,10 @@ public record LogConfig(
         int segmentBytes,
         SegmentRegistry registry,
         LogListener listener,
-        long changeBytes) {
+        long changeBytes,
+        SharedDisk.Seat disk) {
 
-    /** Creates the configuration of a log that keeps nothing for those who follow its changes. */
+    /** Creates the configuration of a lone log that keeps nothing for those who follow its changes. */
     public LogConfig(
             FileSystem files,
             Ticker ticker,
@@ -40,6 +42,16 @@ public record LogConfig(
             int segmentBytes,
             SegmentRegistry registry,
             LogListener listener) {
-        this(files, ticker, directory, storeId, group, segmentBytes, registry, listener, 0);
+        this(
+                files,
+                ticker,
+                directory,
+                storeId,
+                group,
+                segmentBytes,
+                registry,
+                listener,
+                0,
+                new SharedDisk().join(true));
     }
 }

@@ -41,6 +41,11 @@ public final class LogSpace {
         return writer.room();
     }
 
+    /** Returns the part of {@link #room} that remains if the other stores of the disk take their parts. */
+    public long part() {
+        return allocator.part(writer.remainingBytes());
+    }
+
     /**
      * Returns the part of {@link #room} that is reserved for deletes: 8 MiB, or a sixteenth of a disk that is smaller
      * than 128 MiB.

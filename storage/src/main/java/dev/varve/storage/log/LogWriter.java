@@ -9,15 +9,14 @@ import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.format.WriteParts;
+import dev.varve.storage.io.BufferPool;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -39,9 +38,6 @@ import org.slf4j.LoggerFactory;
 final class LogWriter {
 
     private static final Logger logger = LoggerFactory.getLogger(LogWriter.class);
-    private static final int BUFFER_BYTES = 256 << 10;
-    private static final int LARGEST_KEPT_BUFFER_BYTES = 4 << 20;
-    private static final int BUFFERS_KEPT = 4;
 
     /**
      * If groups are usually at most this large, zeroes are written ahead to the blocks of the next groups. This costs
@@ -94,7 +90,7 @@ final class LogWriter {
 
     private final WaitLog diskWaits = new WaitLog();
     private final PatientWriter patient = new PatientWriter();
-    private final ArrayDeque<ByteBuffer> buffers = new ArrayDeque<>();
+    private final BufferPool buffers;
     private volatile @Nullable IOException failure;
 
     /** Left free beside the reserve for deletes, since edits of the manifest take space from it. */
@@ -113,6 +109,8 @@ final class LogWriter {
         this.active = active;
         this.written = active;
         this.appendOffset = active.end();
+        this.buffers = config.disk().logBuffers();
+        config.disk().watch(this::remainingBytes, () -> allocator.reservedBytes(remainingBytes()));
     }
 
     /** Records that are written together. */
@@ -372,34 +370,14 @@ final class LogWriter {
         if (run.bytes.remaining() < bytes) {
             ByteBuffer larger = buffer(Math.max(run.bytes.position() + bytes, 2 * run.bytes.capacity()));
             larger.put(run.bytes.flip());
-            recycle(run.bytes);
+            buffers.giveBack(run.bytes);
             run.bytes = larger;
         }
         return run.bytes;
     }
 
     private ByteBuffer buffer(int bytes) {
-        synchronized (buffers) {
-            for (Iterator<ByteBuffer> each = buffers.iterator(); each.hasNext(); ) {
-                ByteBuffer kept = each.next();
-                if (kept.capacity() >= bytes) {
-                    each.remove(); // Not remove(kept): it could remove another buffer with equal contents.
-                    return kept.clear();
-                }
-            }
-        }
-        return ByteBuffer.allocateDirect(Math.max(BUFFER_BYTES, bytes)).order(ByteOrder.LITTLE_ENDIAN);
-    }
-
-    private void recycle(ByteBuffer buffer) {
-        synchronized (buffers) {
-            if (buffer.capacity() <= LARGEST_KEPT_BUFFER_BYTES) {
-                buffers.addFirst(buffer);
-            }
-            if (buffers.size() > BUFFERS_KEPT) { // Otherwise small buffers could keep out the one that groups need.
-                buffers.removeLast();
-            }
-        }
+        return buffers.take(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
     /** Returns the records that were appended since the last call. */
@@ -465,7 +443,7 @@ final class LogWriter {
                 ByteBuffer bytes = run.part == null ? run.bytes : run.part.get();
                 int end = run.offset + bytes.position();
                 patient.write(segment.file(), bytes.flip(), run.offset, !force && !run.seals);
-                recycle(bytes);
+                buffers.giveBack(bytes);
                 segment.written(end);
                 if (force && !run.seals && Math.max(batch.bytes, usualBytes) <= MAX_BYTES_TO_WRITE_AHEAD) {
                     segment.writeAhead();

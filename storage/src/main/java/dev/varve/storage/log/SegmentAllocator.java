@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final int segmentBytes;
     private final SegmentRegistry registry;
     private final SegmentSet segments;
+    private final SharedDisk.Seat disk;
 
     private final OwnedThread thread;
     private final ReentrantLock lock = new ReentrantLock();
@@ -102,7 +104,9 @@ final class SegmentAllocator implements AutoCloseable {
             StoreId storeId,
             int segmentBytes,
             SegmentRegistry registry,
-            SegmentSet segments) {
+            SegmentSet segments,
+            SharedDisk.Seat disk) {
+        this.disk = disk;
         this.files = files;
         this.directory = directory;
         this.segmentFiles = new SegmentFiles(files, directory, storeId);
@@ -161,12 +165,15 @@ final class SegmentAllocator implements AutoCloseable {
 
     /**
      * Waits until the spare can hold a record of this size, but at most of the usual segment size. Does nothing if disk
-     * space is short.
+     * space is short, or in the store of a shard: a node has many of these, and no event loop appends to them.
      */
     void prepareFor(int bytes) {
+        if (!disk.isRoot()) {
+            return;
+        }
         lock.lock();
         try {
-            if (new DiskShare(segments.bytes(), freeBytes(), segmentBytes).room() >= PLENTY_BYTES) {
+            if (share(segments.bytes(), freeBytes()).room() >= PLENTY_BYTES) {
                 preparedBytes = Math.min(bytes, segmentBytes);
                 await(preparedBytes);
             }
@@ -192,7 +199,7 @@ final class SegmentAllocator implements AutoCloseable {
     boolean fitSpare(long storedBytes, boolean prepared) throws IOException {
         lock.lock();
         try {
-            DiskShare share = new DiskShare(storedBytes, freeBytes(), segmentBytes);
+            DiskShare share = share(storedBytes, freeBytes());
             if (share.room() < PLENTY_BYTES) {
                 return false;
             }
@@ -238,7 +245,7 @@ final class SegmentAllocator implements AutoCloseable {
         if (refused || !diskFull()) {
             return false;
         }
-        DiskShare now = new DiskShare(segments.bytes(), freeBytes(), segmentBytes);
+        DiskShare now = share(segments.bytes(), freeBytes());
         return now.room() >= now.least(bytes);
     }
 
@@ -273,12 +280,14 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** True if so much space was free when the last segment was created that the file system need not be asked. */
     boolean isPlenty() {
-        return !refused && space.room() >= PLENTY_BYTES;
+        SharedDisk.Division shared = disk.last(); // Other stores may have filled the disk since.
+        return !refused && space.room() >= PLENTY_BYTES && (shared == null || shared.commonBytes() >= PLENTY_BYTES);
     }
 
     /** Returns the part of the log that is reserved for deletes. */
     long deleteBytes() {
-        return space.deleteBytes();
+        SharedDisk.Division shared = disk.last();
+        return shared == null ? space.deleteBytes() : shared.deleteBytes();
     }
 
     /**
@@ -288,6 +297,15 @@ final class SegmentAllocator implements AutoCloseable {
      * @param remainingBytes how many more bytes fit in the last segment
      */
     long room(int remainingBytes) {
+        return room(remainingBytes, DiskShare::room);
+    }
+
+    /** Like {@link #room(int)}, if the other stores of the disk take their parts. */
+    long part(int remainingBytes) {
+        return room(remainingBytes, DiskShare::part);
+    }
+
+    private long room(int remainingBytes, ToLongFunction<DiskShare> unallocated) {
         lock.lock();
         try {
             if (refused) {
@@ -295,12 +313,24 @@ final class SegmentAllocator implements AutoCloseable {
             }
             DiskShare last = space;
             long free = making ? last.freeBytes() : freeBytes();
-            return reservedBytes(remainingBytes) + new DiskShare(last.storedBytes(), free, segmentBytes).room();
+            return reservedBytes(remainingBytes) + unallocated.applyAsLong(share(last.storedBytes(), free));
         } catch (IOException e) {
             return reservedBytes(remainingBytes); // Unknown space does not count.
         } finally {
             lock.unlock();
         }
+    }
+
+    private DiskShare share(long storedBytes, long freeBytes) throws IOException {
+        if (!disk.isShared()) {
+            return new DiskShare(storedBytes, freeBytes, segmentBytes);
+        }
+        disk.stores(segments.bytes());
+        return new DiskShare(
+                storedBytes,
+                freeBytes,
+                segmentBytes,
+                disk.divide(freeBytes, files.totalBytes(directory), segmentBytes));
     }
 
     private long freeBytes() throws IOException {
@@ -406,7 +436,8 @@ final class SegmentAllocator implements AutoCloseable {
     private Fresh create(int needed, long stored, boolean asSpare) throws IOException {
         Fresh ready = unregistered;
         if (ready == null || ready.capacity() < needed) {
-            DiskShare now = new DiskShare(stored, freeBytes(), segmentBytes);
+            disk.stores(segments.bytes()); // Also while the store is alone, since others may join.
+            DiskShare now = share(stored, freeBytes());
             lock.lock();
             try {
                 space = now;

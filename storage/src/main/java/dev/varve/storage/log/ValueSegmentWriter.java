@@ -8,7 +8,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.ValueSegmentFooter;
-import dev.varve.storage.io.ObjectPool;
+import dev.varve.storage.io.BufferPool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -22,7 +22,7 @@ final class ValueSegmentWriter {
     private final Segment segment;
     private final Codec codec;
     private final boolean thorough;
-    private final ObjectPool<ByteBuffer> buffers;
+    private final BufferPool buffers;
     private final ByteBuffer buffer;
     private ByteBuffer compressed = ByteBuffer.allocate(0);
     private int offset;
@@ -36,13 +36,13 @@ final class ValueSegmentWriter {
      * @param thorough true to {@linkplain Codec#compressThoroughly take more time} for that
      * @param buffers pool of write buffers
      */
-    ValueSegmentWriter(Segment segment, StoreId storeId, Codec codec, boolean thorough, ObjectPool<ByteBuffer> buffers)
+    ValueSegmentWriter(Segment segment, StoreId storeId, Codec codec, boolean thorough, BufferPool buffers)
             throws IOException {
         this.segment = segment;
         this.codec = codec;
         this.thorough = thorough;
         this.buffers = buffers;
-        this.buffer = buffers.take().clear();
+        this.buffer = buffers.take(ValueSegments.BUFFER_BYTES);
         write(new FileHeader(FileKind.VALUES, storeId, segment.id()).encode());
     }
 

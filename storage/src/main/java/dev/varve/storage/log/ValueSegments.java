@@ -4,11 +4,10 @@ import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.io.BufferPool;
 import dev.varve.storage.io.FileSystem;
-import dev.varve.storage.io.ObjectPool;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.LongSupplier;
@@ -23,7 +22,7 @@ import org.slf4j.LoggerFactory;
 public final class ValueSegments {
 
     private static final Logger logger = LoggerFactory.getLogger(ValueSegments.class);
-    private static final int BUFFER_BYTES = 1 << 20;
+    static final int BUFFER_BYTES = 1 << 20;
 
     private final FileSystem files;
     private final Path directory;
@@ -32,16 +31,9 @@ public final class ValueSegments {
     private final int segmentBytes;
     private final Codec codec;
     private final SegmentSet segments;
+    private final BufferPool buffers;
 
-    /** Write buffers. They are reused, since a new direct buffer takes memory until the next garbage collection. */
-    private final ObjectPool<ByteBuffer> buffers = new ObjectPool<>(() -> ByteBuffer.allocateDirect(BUFFER_BYTES));
-
-    /**
-     * @param ids returns the id of a new file
-     * @param segmentBytes size at which a segment is complete
-     * @param codec compresses uncompressed values
-     * @param segments receives the segments
-     */
+    /** Creates the value segments of a store that is alone. */
     public ValueSegments(
             FileSystem files,
             Path directory,
@@ -50,6 +42,26 @@ public final class ValueSegments {
             int segmentBytes,
             Codec codec,
             SegmentSet segments) {
+        this(files, directory, storeId, ids, segmentBytes, codec, segments, new BufferPool(BUFFER_BYTES));
+    }
+
+    /**
+     * @param ids returns the id of a new file
+     * @param segmentBytes size at which a segment is complete
+     * @param codec compresses uncompressed values
+     * @param segments receives the segments
+     * @param buffers lends the write buffers
+     */
+    public ValueSegments(
+            FileSystem files,
+            Path directory,
+            StoreId storeId,
+            LongSupplier ids,
+            int segmentBytes,
+            Codec codec,
+            SegmentSet segments,
+            BufferPool buffers) {
+        this.buffers = buffers;
         this.files = files;
         this.directory = directory;
         this.storeId = storeId;

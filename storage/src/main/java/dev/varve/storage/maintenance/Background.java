@@ -60,7 +60,7 @@ public final class Background implements AutoCloseable {
             ValueReader values,
             ValueSegments valueSegments,
             ReadHorizon readers,
-            MergePacer pacer,
+            SharedWork work,
             Damages damages,
             Quiet quiet,
             Runnable idle,
@@ -82,13 +82,13 @@ public final class Background implements AutoCloseable {
         this.collector = new Collector(log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
         CompactionPicker picker = new CompactionPicker(options.memtableBytes());
         CompactionRunner runner = new CompactionRunner(
-                environment.ticker(), versions, editor, merger, collector, picker, readers, pacer, listener);
-        this.compactor =
-                new Compactor(environment.ticker(), manifest, versions, collector, picker, runner, readers, damages);
+                environment.ticker(), versions, editor, merger, collector, picker, readers, work, listener);
+        this.compactor = new Compactor(
+                environment.ticker(), manifest, versions, collector, picker, runner, readers, damages, work);
         BlockCache apart = new BlockCache(SCRUB_CACHE_BYTES, Long.MAX_VALUE);
         Function<TableInfo, TableReader> fresh =
                 info -> new TableReader(environment.files(), directory.path(), storeId, info, log.segments(), apart);
-        this.scrubber = new Scrubber(environment.ticker(), manifest, versions, log.segments(), fresh, pacer, damages);
+        this.scrubber = new Scrubber(environment.ticker(), manifest, versions, log.segments(), fresh, work, damages);
         this.repairer = new Repairer(
                 versions,
                 editor,
@@ -115,7 +115,8 @@ public final class Background implements AutoCloseable {
                     survey.look();
                 },
                 compactor::flushed,
-                listener);
+                listener,
+                work.flushes);
     }
 
     /** Starts all threads. If that fails, some may run until this object is closed. */

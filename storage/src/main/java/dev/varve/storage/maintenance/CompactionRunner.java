@@ -31,7 +31,7 @@ final class CompactionRunner {
     private final Collector collector;
     private final CompactionPicker picker;
     private final MergeBuilder merges;
-    private final MergePacer pacer;
+    private final SharedWork work;
     private final StateListener listener;
 
     CompactionRunner(
@@ -42,7 +42,7 @@ final class CompactionRunner {
             Collector collector,
             CompactionPicker picker,
             ReadHorizon readers,
-            MergePacer pacer,
+            SharedWork work,
             StateListener listener) {
         this.ticker = ticker;
         this.versions = versions;
@@ -51,7 +51,7 @@ final class CompactionRunner {
         this.collector = collector;
         this.picker = picker;
         this.merges = new MergeBuilder(readers, picker, collector::victims);
-        this.pacer = pacer;
+        this.work = work;
         this.listener = listener;
     }
 
@@ -113,7 +113,9 @@ final class CompactionRunner {
         public boolean getAsBoolean() {
             if (++keys % KEYS == 0) {
                 double urgency = picker.urgency(versions.current().tables().infos());
-                pacer.pace(bytes, Math.max(urgency, collector.debt()));
+                // Another store's writers may be slowed until this merge ends its turn.
+                boolean awaited = work.merges.isAwaitedUrgently() || work.collections.isAwaitedUrgently();
+                work.pacer().pace(bytes, awaited ? 1 : Math.max(urgency, collector.debt()));
             }
             return cancelled.getAsBoolean();
         }

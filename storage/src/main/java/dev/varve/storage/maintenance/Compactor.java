@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -42,6 +43,7 @@ import org.slf4j.LoggerFactory;
  * {@link #awaitMerged} is called.
  * <li>Tables in which a merge met damage are excluded ({@link DamagedTables}), and others are merged around them. No
  * entry is dropped without having been read.
+ * <li>The stores of a node take turns ({@link MergeTurns}).
  * </ul>
  */
 public final class Compactor implements AutoCloseable {
@@ -67,6 +69,11 @@ public final class Compactor implements AutoCloseable {
     private final CompactionRunner runner;
     private final SnapshotRegistry snapshots;
     private final Damages damages;
+    private final MergeTurns turns;
+
+    /** The number of callers that wait for merges, or for their tables. */
+    private final AtomicInteger awaiting = new AtomicInteger();
+
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
 
@@ -114,7 +121,9 @@ public final class Compactor implements AutoCloseable {
             CompactionPicker picker,
             CompactionRunner runner,
             ReadHorizon readers,
-            Damages damages) {
+            Damages damages,
+            SharedWork work) {
+        this.turns = new MergeTurns(work, () -> closed);
         this.manifest = manifest;
         this.versions = versions;
         this.collector = collector;
@@ -161,6 +170,7 @@ public final class Compactor implements AutoCloseable {
      * nothing is left. Ends the pause after a failure.
      */
     public void awaitMerged() throws IOException {
+        awaiting.incrementAndGet();
         lock.lock();
         try {
             asked++;
@@ -178,6 +188,7 @@ public final class Compactor implements AutoCloseable {
         } finally {
             asked--;
             lock.unlock();
+            awaiting.decrementAndGet();
         }
     }
 
@@ -218,6 +229,7 @@ public final class Compactor implements AutoCloseable {
      * @param cancelled checked while a merge uses one of them
      */
     List<TableInfo> claim(Function<Levels, List<TableInfo>> choice, BooleanSupplier cancelled) throws IOException {
+        awaiting.incrementAndGet();
         lock.lock();
         try {
             while (!closed && !cancelled.getAsBoolean()) {
@@ -234,6 +246,7 @@ public final class Compactor implements AutoCloseable {
             throw new IOException("interrupted while waiting for a merge", e);
         } finally {
             lock.unlock();
+            awaiting.decrementAndGet();
         }
     }
 
@@ -292,7 +305,7 @@ public final class Compactor implements AutoCloseable {
             return false;
         }
         try {
-            runner.run(next, this::leftAlone, () -> closed);
+            runInTurn(next);
             succeeded();
         } catch (CorruptionException e) {
             damaged(next, e);
@@ -306,6 +319,22 @@ public final class Compactor implements AutoCloseable {
         return true;
     }
 
+    private void runInTurn(Compaction next) throws IOException {
+        if (next.isMove()) { // It only edits the manifest.
+            runner.run(next, this::leftAlone, () -> closed);
+            return;
+        }
+        boolean scarce = turns.isShared() && collector.isScarce();
+        if (!turns.begin(next.isRewriting(), () -> scarce || awaiting.get() > 0 || debt() > 0 || spaceDebt() > 0)) {
+            throw new IOException("the store is closed");
+        }
+        try {
+            runner.run(next, this::leftAlone, () -> closed);
+        } finally {
+            turns.end();
+        }
+    }
+
     /** Waits for something to do, and takes its tables; null if the store is closed. */
     private @Nullable Compaction next() {
         lock.lock();
@@ -317,6 +346,10 @@ public final class Compactor implements AutoCloseable {
                     forgetRepaired();
                 }
                 Compaction next = paused ? null : due();
+                if (collecting == 0) {
+                    turns.betweenSteps(
+                            next != null && next.isRewriting() ? collector.victims() : Set.of(), collector::isScarce);
+                }
                 if (next != null) {
                     next.inputs().forEach(table -> busy.add(table.id()));
                     damage = damaged.cause(busy);
@@ -362,7 +395,7 @@ public final class Compactor implements AutoCloseable {
      */
     private @Nullable Compaction collection(Levels levels) {
         boolean alone = collector.isScarce() || picker.isDue(levels.infos());
-        return collecting == 0 || (collecting < THREADS && !alone)
+        return collecting == 0 || (collecting < THREADS && !alone && turns.allowsSecondStep())
                 ? collector.next(versions::tables, held(), collecting > 0)
                 : null;
     }
@@ -460,6 +493,9 @@ public final class Compactor implements AutoCloseable {
     private void pause() {
         lock.lock();
         try {
+            if (paused && collecting == 0) {
+                turns.endPass();
+            }
             for (long left = pauseNanos; paused && left > 0 && !closed; ) {
                 left = changed.awaitNanos(left);
             }
@@ -497,6 +533,8 @@ public final class Compactor implements AutoCloseable {
         } finally {
             lock.unlock();
         }
+        turns.wake();
         threads.forEach(OwnedThread::join);
+        turns.endPass();
     }
 }

@@ -23,6 +23,7 @@ import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
@@ -59,13 +60,17 @@ public final class Flusher implements AutoCloseable {
     private final Runnable idle;
     private final FlushListener onFlushed;
     private final StateListener listener;
+    private final Turns turns;
+
+    /** The number of threads that wait for a flush. */
+    private final AtomicInteger awaiting = new AtomicInteger();
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final OwnedThread thread;
 
-    /** Guarded by lock. */
-    private boolean closed;
+    /** Written under the lock. */
+    private volatile boolean closed;
 
     /** Guarded by lock. */
     private long flushes;
@@ -99,7 +104,9 @@ public final class Flusher implements AutoCloseable {
             ReadHorizon readers,
             Runnable idle,
             FlushListener onFlushed,
-            StateListener listener) {
+            StateListener listener,
+            Turns turns) {
+        this.turns = turns;
         this.ticker = ticker;
         this.log = log;
         this.manifest = manifest;
@@ -145,6 +152,7 @@ public final class Flusher implements AutoCloseable {
     }
 
     private void awaitNone(Predicate<Version.Frozen> awaited) throws IOException {
+        awaiting.incrementAndGet();
         lock.lock();
         try {
             changed.signalAll();
@@ -160,7 +168,13 @@ public final class Flusher implements AutoCloseable {
             }
         } finally {
             lock.unlock();
+            awaiting.decrementAndGet();
         }
+    }
+
+    /** True if frozen memtables can be expected to be flushed. */
+    public boolean works() {
+        return failure == null && !closed;
     }
 
     /** Why the last flush failed; null if it succeeded. */
@@ -186,7 +200,9 @@ public final class Flusher implements AutoCloseable {
             }
             IOException problem = null;
             try {
-                flush(next);
+                if (!flush(next)) {
+                    return;
+                }
             } catch (IOException e) {
                 problem = e;
             } catch (RuntimeException | Error e) { // For example a lack of memory, which may pass.
@@ -253,7 +269,8 @@ public final class Flusher implements AutoCloseable {
         }
     }
 
-    private void flush(Version.Frozen frozen) throws IOException {
+    /** Returns false if the store was closed while the flush waited for its turn. */
+    private boolean flush(Version.Frozen frozen) throws IOException {
         long begin = ticker.nanos();
         IOException failed = manifest.failure();
         if (failed != null) {
@@ -266,15 +283,26 @@ public final class Flusher implements AutoCloseable {
         }
         MergeResult written;
         double overwriting;
+        if (!turns.take(this::isUrgent, () -> closed)) {
+            return false;
+        }
         try (VersionSet.Pin pin = versions.pin()) {
             written = merger.write(merge(frozen, pin.tables()));
             overwriting = Overwriting.shareOf(frozen.memtable(), pin.tables());
+        } finally {
+            turns.giveBack();
         }
         editor.flushed(frozen, written);
         TableInfo table = written.tables().isEmpty() ? null : written.tables().getFirst();
         onFlushed.flushed(written, overwriting);
         listener.flushed(
                 ticker.nanos() - begin, table == null ? 0 : table.entries(), table == null ? 0 : table.sizeBytes());
+        return true;
+    }
+
+    /** True if a caller waits for a flush, or writers are slowed for one. */
+    private boolean isUrgent() {
+        return awaiting.get() > 0 || versions.current().frozen().size() >= MAX_FROZEN;
     }
 
     /** @param tables all tables that exist already */
@@ -322,6 +350,7 @@ public final class Flusher implements AutoCloseable {
         } finally {
             lock.unlock();
         }
+        turns.wake();
         thread.join();
     }
 }

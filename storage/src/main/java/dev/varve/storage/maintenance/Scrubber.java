@@ -33,6 +33,8 @@ import org.slf4j.LoggerFactory;
  * reads at most {@value #BYTES_PER_SECOND} bytes a second, and is slowed like a merge that is not urgent. Owns its
  * thread; thread-safe.
  *
+ * <p>The stores of a node take turns, file by file. A requested pass goes first.
+ *
  * <p>Files are read through the page cache. So for cached pages the scrub verifies the copy in memory.
  */
 public final class Scrubber implements Closeable {
@@ -53,6 +55,7 @@ public final class Scrubber implements Closeable {
     private final SegmentSet segments;
     private final Function<TableInfo, TableReader> readers;
     private final MergePacer pacer;
+    private final Turns turns;
     private final TimeLine time;
     private final Damages damages;
     private final SegmentVerifier verifier;
@@ -72,6 +75,12 @@ public final class Scrubber implements Closeable {
     private long passes;
     private long files;
     private long bytes;
+
+    /** The number of passes at the end of the last requested one. */
+    private long requestedPasses;
+
+    /** True until that pass has ended. Written under the lock. */
+    private volatile boolean requested;
 
     private final List<Part> others = new CopyOnWriteArrayList<>();
 
@@ -110,14 +119,15 @@ public final class Scrubber implements Closeable {
             VersionSet versions,
             SegmentSet segments,
             Function<TableInfo, TableReader> readers,
-            MergePacer pacer,
+            SharedWork work,
             Damages damages) {
         this.ticker = ticker;
         this.manifest = manifest;
         this.versions = versions;
         this.segments = segments;
         this.readers = readers;
-        this.pacer = pacer;
+        this.pacer = work.pacer();
+        this.turns = work.scrubs;
         this.time = new TimeLine(ticker);
         this.damages = damages;
         this.verifier = new SegmentVerifier(manifest.state().storeId(), this::passed);
@@ -147,7 +157,9 @@ public final class Scrubber implements Closeable {
         try {
             dueNanos = ticker.nanos();
             thread.wake();
-            return passes + (running ? 2 : 1);
+            requested = true;
+            requestedPasses = passes + (running ? 2 : 1);
+            return requestedPasses;
         } finally {
             lock.unlock();
         }
@@ -216,6 +228,7 @@ public final class Scrubber implements Closeable {
         try {
             running = false;
             passes++;
+            requested = passes < requestedPasses;
             logger.info(
                     "scrubbed {} files with {} bytes; damaged places: {}",
                     files,
@@ -261,6 +274,9 @@ public final class Scrubber implements Closeable {
     /** Verifies a file; true if it is intact. */
     private boolean verify(FileName name, Step step) {
         passed(0);
+        if (!turns.take(() -> requested, thread::isStopping)) {
+            throw new Closing();
+        }
         boolean sound = false;
         try {
             step.verify();
@@ -271,6 +287,8 @@ public final class Scrubber implements Closeable {
             logger.warn("cannot verify {}: {}", name, e.getMessage()); // This is no damage.
         } catch (IOException e) {
             damages.met(new CorruptionException(name.toString(), 0, "it cannot be read: " + e.getMessage()));
+        } finally {
+            turns.giveBack();
         }
         lock.lock();
         try {
@@ -340,6 +358,7 @@ public final class Scrubber implements Closeable {
     @Override
     public void close() {
         thread.stop();
+        turns.wake();
         lock.lock();
         try {
             ended.signalAll();

@@ -212,6 +212,7 @@ public final class Applier {
         Version version = versions.current();
         updates.report(version.active(), version.number());
         version.active().endBatch();
+        version.active().covers(coveredBytes);
     }
 
     private void applyNext(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {

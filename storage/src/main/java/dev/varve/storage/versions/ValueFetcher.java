@@ -5,7 +5,6 @@ import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.log.Segment;
-import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -18,7 +17,7 @@ import java.util.concurrent.atomic.LongAdder;
  * which also makes the system start to read the others. Then it reads the others in parallel ({@link ReadThreads}).
  * Thread-safe.
  */
-public final class ValueFetcher implements RangeReader.Values, Closeable {
+public final class ValueFetcher implements RangeReader.Values {
 
     /** Largest gap between two values that are read together. */
     private static final int GAP_BYTES = 16 << 10;
@@ -26,10 +25,11 @@ public final class ValueFetcher implements RangeReader.Values, Closeable {
     private static final int RUN_BYTES = 256 << 10;
 
     private final ValueReader values;
-    private final ReadThreads threads = new ReadThreads();
+    private final ReadThreads threads;
     private final LongAdder fetchedBytes = new LongAdder();
 
-    public ValueFetcher(ValueReader values) {
+    public ValueFetcher(ValueReader values, ReadThreads threads) {
+        this.threads = threads;
         this.values = values;
     }
 
@@ -145,11 +145,5 @@ public final class ValueFetcher implements RangeReader.Values, Closeable {
         } catch (IOException e) {
             item.failed(e);
         }
-    }
-
-    /** Starts no more threads. */
-    @Override
-    public void close() {
-        threads.close();
     }
 }

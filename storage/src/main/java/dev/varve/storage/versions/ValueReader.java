@@ -15,8 +15,10 @@ import org.jspecify.annotations.Nullable;
 /** Reads the values that index entries point to, and checks them against the index. Thread-safe. */
 public final class ValueReader {
 
+    /** For all stores, since each reader may keep 64 KiB. */
+    private static final ObjectPool<FrameReader> READERS = new ObjectPool<>(FrameReader::new);
+
     private final SegmentSet segments;
-    private final ObjectPool<FrameReader> readers = new ObjectPool<>(FrameReader::new);
 
     public ValueReader(SegmentSet segments) {
         this.segments = segments;
@@ -39,7 +41,7 @@ public final class ValueReader {
             return entry.value();
         }
         Segment segment = segment(entry);
-        FrameReader reader = readers.take();
+        FrameReader reader = READERS.take();
         try {
             return reader.value(
                     segment,
@@ -51,7 +53,7 @@ public final class ValueReader {
                     entry.valueLength(),
                     reach);
         } finally {
-            readers.giveBack(reader);
+            READERS.giveBack(reader);
         }
     }
 
@@ -62,7 +64,7 @@ public final class ValueReader {
      * @param at index of the frame in {@code bytes}
      */
     byte[] readIn(byte[] bytes, int at, byte[] key, IndexEntry entry) throws IOException {
-        FrameReader reader = readers.take();
+        FrameReader reader = READERS.take();
         try {
             return reader.valueIn(
                     bytes,
@@ -75,7 +77,7 @@ public final class ValueReader {
                     entry.storedLength(),
                     entry.valueLength());
         } finally {
-            readers.giveBack(reader);
+            READERS.giveBack(reader);
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,6 +28,7 @@ public final class VersionSet {
     private static final Logger logger = LoggerFactory.getLogger(VersionSet.class);
 
     private final int memtableBytes;
+    private final BooleanSupplier shared;
 
     /** Superseded versions that may be in use, oldest first. Guarded by this. */
     private final Deque<Superseded> superseded = new ArrayDeque<>();
@@ -89,7 +91,14 @@ public final class VersionSet {
         }
     }
 
+    /** Creates the versions of a store that is alone. */
     public VersionSet(int memtableBytes, Levels tables) {
+        this(memtableBytes, tables, () -> false);
+    }
+
+    /** @param shared returns true while other stores share the memory. Then a flushed memtable keeps no pages */
+    public VersionSet(int memtableBytes, Levels tables, BooleanSupplier shared) {
+        this.shared = shared;
         this.memtableBytes = memtableBytes;
         this.current = new Version(new Memtable(newMemory(memtableBytes), tables.usualDigests()), List.of(), tables);
     }
@@ -255,6 +264,9 @@ public final class VersionSet {
     private synchronized boolean recycle(MemorySegment memory) {
         boolean kept = spare == null && memory.byteSize() == memtableBytes;
         if (kept) {
+            if (shared.getAsBoolean()) {
+                LazyMemory.discard(memory);
+            }
             spare = memory;
         }
         return kept;

@@ -53,7 +53,8 @@ class KeyCacheTest {
 
     @Test
     void aClearedCacheIsEmptyAndFillsAgain() {
-        KeyCache cache = new KeyCache(1 << 20, 0);
+        CacheMemory memory = new CacheMemory(1 << 20, 0);
+        KeyCache cache = memory.open();
         for (int round = 0; round < 3; round++) {
             assertThat(read(cache, 0)).isFalse();
             assertThat(read(cache, 0)).isTrue();
@@ -67,7 +68,7 @@ class KeyCacheTest {
             long ticket = cache.blocks().find(7, 1000);
             assertThat(cache.blocks().holds(ticket)).isTrue();
 
-            cache.clear();
+            memory.clear();
 
             assertThat(cache.blocks().holds(ticket)).isFalse();
             assertThat(cache.blocks().find(7, 1000)).isEqualTo(BlockCache.NONE);
@@ -80,9 +81,10 @@ class KeyCacheTest {
     void clearingDiscardsThePagesOfBlocks() {
         MemorySegment probe = LazyMemory.allocatePages(1).fill((byte) 1);
         LazyMemory.discard(probe);
-        KeyCache cache = new KeyCache(100_000, 0);
+        CacheMemory memory = new CacheMemory(100_000, 0);
+        KeyCache cache = memory.open();
         addBlock(cache, 1);
-        cache.clear();
+        memory.clear();
         assertThat(cache.blocks().memory(0).get(0))
                 .as("0 on a system that discards pages")
                 .isEqualTo(probe.get(ValueLayout.JAVA_BYTE, 0));
@@ -107,7 +109,7 @@ class KeyCacheTest {
 
     @Test
     void keysAndBlocksTogetherStayWithinTheBudget() {
-        KeyCache cache = new KeyCache(1 << 20, 0);
+        KeyCache cache = new CacheMemory(1 << 20, 0).open();
         for (int i = 0; i < 50_000; i++) {
             read(cache, i);
             addBlock(cache, i / 20);
@@ -118,7 +120,7 @@ class KeyCacheTest {
 
     @Test
     void hotKeysOutlastAScanOfBlocksAndOfOtherKeys() {
-        KeyCache cache = new KeyCache(1 << 20, 0);
+        KeyCache cache = new CacheMemory(1 << 20, 0).open();
         int hits = 0;
         for (int i = 0; i < 50_000; i++) {
             hits += read(cache, i % 500) ? 1 : 0;
@@ -130,7 +132,7 @@ class KeyCacheTest {
 
     @Test
     void blocksThatAreReadAgainTakeTheFramesOfKeysThatAreNot() {
-        KeyCache cache = new KeyCache(1 << 20, 0);
+        KeyCache cache = new CacheMemory(1 << 20, 0).open();
         for (int i = 0; i < 10_000; i++) {
             read(cache, i);
         }
@@ -144,7 +146,7 @@ class KeyCacheTest {
 
     @Test
     void keysWithTheSameHashAreToldApart() {
-        KeyCache cache = new KeyCache(1 << 20, 0);
+        KeyCache cache = new CacheMemory(1 << 20, 0).open();
         IndexEntry entry = new IndexEntry(EntryKind.INLINE, 1, 0, VALUE_BYTES, 0, value(1));
         cache.offer(key(1), 42, entry, true, 1, 1);
         assertThat(cache.get(key(1), 42, 1, 1, any -> true)).isNotNull();
@@ -152,15 +154,66 @@ class KeyCacheTest {
     }
 
     @Test
+    void storesWhoseHashesCollideAreToldApart() {
+        BlockCache blocks = new BlockCache(1 << 20);
+        KeyBuckets buckets = new KeyBuckets(2);
+        KeyCache one = new KeyCache(blocks, buckets, 0);
+        KeyCache other = new KeyCache(blocks, buckets, 0); // It has the same salt.
+        IndexEntry first = new IndexEntry(EntryKind.INLINE, 1, 0, VALUE_BYTES, 0, value(1));
+        IndexEntry second = new IndexEntry(EntryKind.INLINE, 1, 0, VALUE_BYTES, 0, value(2));
+        read(other, 7);
+
+        one.offer(key(1), 42, first, true, 1, 1);
+        assertThat(other.get(key(1), 42, 1, 1, any -> true)).isNull();
+
+        other.offer(key(1), 42, second, true, 1, 1);
+        assertThat(one.get(key(1), 42, 1, 1, any -> true)).isNull();
+        assertThat(other.get(key(1), 42, 1, 1, any -> true))
+                .extracting(IndexEntry::value)
+                .isEqualTo(value(2));
+    }
+
+    @Test
+    void aClosedStoreLeavesItsFramesToTheOthers() {
+        CacheMemory memory = new CacheMemory(1 << 20, 0);
+        KeyCache staying = memory.open();
+        KeyCache leaving = memory.open();
+        BlockCache blocks = memory.blocks();
+        long stayingFile = blocks.newFile(staying.store());
+        long leavingFile = blocks.newFile(leaving.store());
+        for (int i = 0; i < 100; i++) {
+            read(staying, i);
+            read(leaving, i);
+            blocks.add(stayingFile, i, ByteBuffer.allocate(BlockCache.FRAME_BYTES));
+            blocks.add(leavingFile, i, ByteBuffer.allocate(BlockCache.FRAME_BYTES));
+        }
+
+        memory.close(leaving);
+
+        assertThat(read(leaving, 1)).isFalse();
+        assertThat(leaving.figures().bytes()).isZero();
+        assertThat(blocks.find(leavingFile, 1)).isEqualTo(BlockCache.NONE);
+        for (int i = 100; i < 230; i++) {
+            blocks.add(stayingFile, i, ByteBuffer.allocate(BlockCache.FRAME_BYTES));
+        }
+        assertThat(blocks.figures().bytes()).isEqualTo(230L * BlockCache.FRAME_BYTES);
+        for (int i = 0; i < 100; i++) {
+            assertThat(read(staying, i)).isTrue();
+        }
+        memory.close(staying);
+        assertThat(blocks.figures().bytes()).isZero();
+    }
+
+    @Test
     void aCacheWithoutMemoryHoldsNothing() {
-        KeyCache cache = new KeyCache(0, 0);
+        KeyCache cache = new CacheMemory(0, 0).open();
         read(cache, 1);
         assertThat(get(cache, 1)).isNull();
     }
 
     @Test
     void aReaderNeverGetsTheBytesOfAReusedFrame() {
-        KeyCache cache = new KeyCache(BlockCache.FRAME_BYTES + 2 * KeyBuckets.BUCKET_BYTES, 0);
+        KeyCache cache = new CacheMemory(BlockCache.FRAME_BYTES + 2 * KeyBuckets.BUCKET_BYTES, 0).open();
         AtomicBoolean done = new AtomicBoolean();
         CompletableFuture<Void> blocks = CompletableFuture.runAsync(
                 () -> {

@@ -77,7 +77,8 @@ class SegmentAllocatorTest {
             calls.add(method);
             before.of(method, bytes);
         });
-        allocator = new SegmentAllocator(files, directory, TestLog.STORE, SEGMENT_BYTES, registry, segments);
+        allocator = new SegmentAllocator(
+                files, directory, TestLog.STORE, SEGMENT_BYTES, registry, segments, new SharedDisk().join(true));
     }
 
     @AfterEach

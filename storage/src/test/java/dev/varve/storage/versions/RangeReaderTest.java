@@ -9,6 +9,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.SegmentSet;
 import java.io.IOException;
@@ -62,7 +63,7 @@ class RangeReaderTest {
     private RangeReader reader(@Nullable String start, @Nullable String end, boolean ascending, long revision) {
         return new RangeReader(
                 versions,
-                new ValueFetcher(new ValueReader(new SegmentSet())),
+                new ValueFetcher(new ValueReader(new SegmentSet()), new ReadThreads()),
                 start == null ? null : key(start),
                 end == null ? null : key(end),
                 ascending,

@@ -17,6 +17,7 @@ import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.MovedValue;
@@ -53,7 +54,8 @@ class ValueFetcherTest {
     Path directory;
 
     private final SegmentSet segments = new SegmentSet();
-    private final ValueFetcher fetcher = new ValueFetcher(new ValueReader(segments));
+    private final ReadThreads readThreads = new ReadThreads();
+    private final ValueFetcher fetcher = new ValueFetcher(new ValueReader(segments), readThreads);
 
     /** The reads of the file: where each began, and how many bytes it asked for. */
     private final TreeMap<Long, Integer> reads = new TreeMap<>();
@@ -74,7 +76,7 @@ class ValueFetcherTest {
 
     @AfterEach
     void close() throws IOException {
-        fetcher.close();
+        readThreads.close();
         segments.close();
     }
 
