@@ -4,22 +4,21 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
 
-/** Counts the commands in flight, and shares their limits between tenants. Guarded by the sequencer's lock. */
+/** Counts the commands in flight, and shares the node's limits between tenants. Guarded by the sequencer's lock. */
 final class Admission {
 
     private final ValueMemory values;
+    private final SequencerMemory node;
     private final FairBudget commandBudget;
     private final FairBudget byteBudget;
     private int commands;
     private long bytes;
 
-    /** Read without the lock. */
-    private volatile boolean crowded;
-
-    Admission(SequencerLimits limits, ValueMemory values) {
+    Admission(ValueMemory values) {
         this.values = values;
-        this.commandBudget = new FairBudget(limits.maxCommands(), limits.maxCommands() / 8);
-        this.byteBudget = new FairBudget(limits.maxBytes(), limits.maxBytes() / 8);
+        this.node = values.node();
+        this.commandBudget = node.commands;
+        this.byteBudget = node.bytes;
     }
 
     /** Admits a command, or returns false if it would exceed a limit. */
@@ -27,7 +26,7 @@ final class Admission {
         Tenant tenant = command.tenant();
         if (!commandBudget.tryTake(tenant, 1)) {
             return false;
-        } else if (commands == 0) {
+        } else if (commands == 0 && nodeBytes() == 0) {
             byteBudget.charge(tenant, command.sizeBytes);
         } else if (!byteBudget.tryTake(tenant, command.sizeBytes)) {
             commandBudget.release(tenant, 1);
@@ -49,16 +48,20 @@ final class Admission {
         updateCrowded();
     }
 
+    private long nodeBytes() {
+        return node.isShared() ? byteBudget.used() : bytes;
+    }
+
     private void updateCrowded() {
-        boolean now = bytes > values.capacityBytes() / 4;
-        if (now != crowded) {
-            crowded = now;
+        boolean now = nodeBytes() > values.capacityBytes() / 4;
+        if (now != node.crowded) {
+            node.crowded = now;
         }
     }
 
     /** Returns whether the commands in flight are so large that further ones need memory first. Thread-safe. */
     boolean isCrowded() {
-        return crowded;
+        return node.crowded;
     }
 
     int commands() {

@@ -5,9 +5,11 @@ import dev.varve.storage.StoreException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,9 +38,6 @@ import org.slf4j.LoggerFactory;
 final class RequestTable {
 
     private static final Logger logger = LoggerFactory.getLogger(RequestTable.class);
-    /** Each takes about 300 bytes. The newest request of any other slot is read from the store. */
-    private static final int SLOTS_KNOWN = 1 << 14;
-
     /** Pause after a failed count. */
     private static final long COUNT_AGAIN_MICROS = TimeUnit.MINUTES.toMicros(1);
 
@@ -47,6 +46,7 @@ final class RequestTable {
     private final StateReader state;
     private final Executor coldReads;
     private final int capacity;
+    private final IntSupplier slotsKnown;
 
     @GuardedBy("this")
     private RequestCounts counts = new RequestCounts();
@@ -65,16 +65,11 @@ final class RequestTable {
 
     /** The newest request of each recently used slot, by the common prefix of its request names. */
     @GuardedBy("this")
-    private final Map<String, ClientSlot.Newest> slots = new LinkedHashMap<>(16, 0.75F, true) {
-        private static final long serialVersionUID = 1L;
+    private final SequencedMap<String, ClientSlot.Newest> slots = new LinkedHashMap<>(16, 0.75F, true);
 
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, ClientSlot.Newest> eldest) {
-            return size() > SLOTS_KNOWN;
-        }
-    };
-
-    RequestTable(StateReader state, Executor coldReads, int capacity) {
+    /** @param slotsKnown returns how many slots stay in memory. Any other slot is read from the store */
+    RequestTable(StateReader state, Executor coldReads, int capacity, IntSupplier slotsKnown) {
+        this.slotsKnown = slotsKnown;
         this.state = state;
         this.coldReads = coldReads;
         this.capacity = capacity;
@@ -111,6 +106,9 @@ final class RequestTable {
             if (write.epoch == epoch) {
                 slots.put(
                         slot.prefix(), new ClientSlot.Newest(note.key(), slot.number(), note.value(), write.revision));
+                while (slots.size() > slotsKnown.getAsInt()) {
+                    slots.pollFirstEntry();
+                }
             }
         }
     }

@@ -1,7 +1,6 @@
 package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import java.util.LinkedHashSet;
@@ -20,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A script or transaction that outgrows this memory moves to a second budget, which follows the size of the heap. So
  * it keeps no ordinary write waiting. If that budget has too little, the command waits for all of it.
  *
- * <p>Thread-safe.
+ * <p>Each sequencer has one such object. The budgets and the lock are those of the node's {@link SequencerMemory}.
+ * Thread-safe.
  */
 final class ValueMemory {
 
@@ -30,29 +30,36 @@ final class ValueMemory {
     /** A value that was read is usually written again, with the copies of the log. */
     private static final int FIRST_WAIT_FACTOR = 2 + PendingCommand.LOG_COPIES;
 
-    /** The heap must hold the largest request so many times. Large runs get a third of the rest. */
-    private static final int REQUEST_COPIES = 12;
-
-    private static final int LARGE_DIVISOR = 3;
-
     /** Other writes wait while a large write is applied, and that takes longer with each key. */
     static final long LARGE_BYTES_MAX = 1L << 30;
+
+    private final SequencerMemory node;
+
+    /** Makes the sequencer take the commands whose wait is over. Runs without any lock. */
+    private final Runnable wake;
 
     /** The most that is counted for one command, so that every command fits. */
     private final long commandBytesMax;
 
-    /** Changed only under the lock of this object, so its callbacks run under that lock, too. */
+    /** Changed only under the lock of the node, so its callbacks run under that lock, too. */
     private final FairBudget budget;
 
     /** For the commands that hold more than {@link #commandBytesMax}. Changed under the same lock. */
     private final FairBudget large;
 
     /** The commands whose wait is over, and that the sequencer has not taken yet. */
-    @GuardedBy("this")
+    @GuardedBy("node")
     private final SequencedSet<PendingCommand> granted = new LinkedHashSet<>();
 
     /** Whether {@link #granted} has commands, for callers that need not take the lock otherwise. */
     private volatile boolean hasGranted;
+
+    /** What {@link #count} has charged. */
+    @GuardedBy("node")
+    private long copiedBytes;
+
+    @GuardedBy("node")
+    private boolean closed;
 
     /** What one command holds. Guarded by the memory. */
     static final class Share {
@@ -81,12 +88,17 @@ final class ValueMemory {
         }
     }
 
-    ValueMemory(long capacityBytes, ValueLimits limits, long heapBytes) {
-        this.commandBytesMax = 2L * limits.writeBytesMax();
-        long capacity = Math.max(capacityBytes, commandBytesMax);
-        this.budget = new FairBudget(capacity, capacity / 4);
-        long spareBytes = heapBytes - (long) REQUEST_COPIES * limits.writeBytesMax();
-        this.large = new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, 0, LARGE_BYTES_MAX), 0);
+    ValueMemory(SequencerMemory node, Runnable wake) {
+        this.node = node;
+        this.wake = wake;
+        this.commandBytesMax = node.commandBytesMax;
+        this.budget = node.values;
+        this.large = node.large;
+        node.join();
+    }
+
+    SequencerMemory node() {
+        return node;
     }
 
     /** Returns the most that a script or transaction may hold. */
@@ -104,7 +116,7 @@ final class ValueMemory {
         if (bytes <= FREE_BYTES) {
             return true;
         }
-        synchronized (this) {
+        synchronized (node) {
             long held = share.bytes;
             if (bytes <= held) {
                 return true;
@@ -118,7 +130,7 @@ final class ValueMemory {
         }
     }
 
-    @GuardedBy("this")
+    @GuardedBy("node")
     private boolean tryTake(Share share, long bytes) {
         if (share.isLarge) { // Those that wait must not stop a run that has begun.
             return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
@@ -139,7 +151,7 @@ final class ValueMemory {
     void reduce(PendingCommand command, long bytes) {
         Share share = command.valueShare;
         if (share != null && share.bytes > bytes) {
-            synchronized (this) {
+            synchronized (node) {
                 shrink(share, bytes);
             }
         }
@@ -151,28 +163,35 @@ final class ValueMemory {
     }
 
     /** Returns whether a command has had to wait for memory. */
-    synchronized boolean hasWaited(PendingCommand command) {
-        return Objects.requireNonNull(command.valueShare).waiter != null;
+    boolean hasWaited(PendingCommand command) {
+        synchronized (node) {
+            return Objects.requireNonNull(command.valueShare).waiter != null;
+        }
     }
 
     /** Frees all that a command holds, and queues it. */
-    synchronized void await(PendingCommand command) {
-        Share share = Objects.requireNonNull(command.valueShare);
-        shrink(share, 0);
-        share.isLarge = share.lackedBytes > commandBytesMax;
-        long ordinaryBytes = share.waiter == null
-                ? Math.min(commandBytesMax, FIRST_WAIT_FACTOR * share.lackedBytes)
-                : commandBytesMax;
-        long bytes = share.isLarge ? large.capacity() : ordinaryBytes;
-        share.waits = true;
-        share.waiter = budgetOf(share).await(share.tenant, bytes, () -> grant(command, share, bytes));
+    void await(PendingCommand command) {
+        synchronized (node) {
+            Share share = Objects.requireNonNull(command.valueShare);
+            shrink(share, 0);
+            share.isLarge = share.lackedBytes > commandBytesMax;
+            long ordinaryBytes = share.waiter == null
+                    ? Math.min(commandBytesMax, FIRST_WAIT_FACTOR * share.lackedBytes)
+                    : commandBytesMax;
+            long bytes = share.isLarge ? large.capacity() : ordinaryBytes;
+            share.waits = true;
+            share.waiter = budgetOf(share).await(share.tenant, bytes, () -> grant(command, share, bytes));
+        }
     }
 
-    private synchronized void grant(PendingCommand command, Share share, long bytes) {
-        share.bytes = bytes;
-        share.waits = false;
-        granted.add(command);
-        hasGranted = true;
+    private void grant(PendingCommand command, Share share, long bytes) {
+        synchronized (node) {
+            share.bytes = bytes;
+            share.waits = false;
+            granted.add(command);
+            hasGranted = true;
+            node.wakeLater(wake);
+        }
     }
 
     /** Returns a command that has got the memory for which it waited, or null. */
@@ -181,7 +200,7 @@ final class ValueMemory {
         if (!hasGranted) {
             return null;
         }
-        synchronized (this) {
+        synchronized (node) {
             PendingCommand next = granted.isEmpty() ? null : granted.removeFirst();
             hasGranted = !granted.isEmpty();
             return next;
@@ -192,7 +211,7 @@ final class ValueMemory {
     void leave(PendingCommand command) {
         Share share = command.valueShare;
         if (share != null) {
-            synchronized (this) {
+            synchronized (node) {
                 share.ended = true;
                 if (share.waiter != null && !(share.waits && budgetOf(share).cancel(share.waiter))) {
                     granted.remove(command);
@@ -203,11 +222,28 @@ final class ValueMemory {
     }
 
     /** Counts copies that the log holds after their command may have been answered. Negative when it frees them. */
-    synchronized void count(long bytes) {
-        if (bytes < 0) {
-            budget.release(Tenant.SYSTEM, -bytes);
-        } else {
-            budget.charge(Tenant.SYSTEM, bytes);
+    void count(long bytes) {
+        synchronized (node) {
+            if (closed) {
+                return;
+            }
+            copiedBytes += bytes;
+            if (bytes < 0) {
+                budget.release(Tenant.SYSTEM, -bytes);
+            } else {
+                budget.charge(Tenant.SYSTEM, bytes);
+            }
+        }
+    }
+
+    /** Stops counting copies, since a closed log does not report their end. */
+    void close() {
+        synchronized (node) {
+            if (!closed) {
+                count(-copiedBytes);
+                closed = true;
+                node.leave();
+            }
         }
     }
 
@@ -219,7 +255,7 @@ final class ValueMemory {
         return budget.used() + large.used();
     }
 
-    @GuardedBy("this")
+    @GuardedBy("node")
     private void shrink(Share share, long bytes) {
         long freed = share.bytes - bytes;
         if (freed > 0) {

@@ -178,15 +178,20 @@ public final class WriteSequencer {
 
     /** @param valueBytes a further limit for the {@link ValueMemory} */
     WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerLimits limits, long valueBytes) {
+        this(state, proposer, pool, new SequencerMemory(state, limits, valueBytes));
+    }
+
+    /** Creates one of the sequencers of a node. Its owner must {@linkplain #leave give back} its share. */
+    public WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerMemory node) {
+        SequencerLimits limits = node.limits;
         this.state = state;
         this.pool = pool;
         this.quickSteps = limits.quickSteps();
         this.proposer = proposer;
-        long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
-        this.memory = new ValueMemory(Math.min(valueBytes, bytesMax), state.limits(), state.heapBytes());
-        this.admission = new Admission(limits, memory);
+        this.memory = new ValueMemory(node, () -> act(settleWithLock()));
+        this.admission = new Admission(memory);
         this.outbox = new Outbox(admission);
-        this.requests = new RequestTable(state, pool, limits.maxRequests());
+        this.requests = new RequestTable(state, pool, limits.maxRequests(), node::slotsKnown);
         this.waiting = new WaitingCommands(overlay, memory);
         this.users = new UserBarrier(state);
         this.expiry = new KeyExpiry(state, this);
@@ -340,6 +345,12 @@ public final class WriteSequencer {
         if (bytes < 0) {
             act(settleWithLock());
         }
+    }
+
+    /** Gives back this suspended sequencer's share of the node. Proposed writes give back theirs when they end. */
+    public void leave() {
+        memory.close();
+        act(settleWithLock());
     }
 
     /** Returns the current load. Answered commands are not counted. */
@@ -936,6 +947,9 @@ public final class WriteSequencer {
             for (Runnable action : actions) {
                 action.run();
             }
+        }
+        if (memory.node().hasWakeUps() && !lock.isHeldByCurrentThread()) {
+            memory.node().wake();
         }
     }
 }

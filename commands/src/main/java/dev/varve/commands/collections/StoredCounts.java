@@ -28,17 +28,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The counts of the stored rows whose ranks commands have asked for: {@code docs/decisions/0051}. One object belongs to
- * one open store, and all its readers and writers share it.
+ * one open store, and all its readers and writers share it. The stores of a node share the memory.
  *
  * <p>Counts exist for the rows of one generation whose suffixes begin with the same byte. Commands count the rows that
  * they need, each at its snapshot. The thread that applies entries keeps the counts up to date. It never waits for the
  * disk or for a scan: if memory does not tell whether a row existed, its bucket becomes a gap.
  *
- * <p>Thread-safe. No read of the store happens under the lock of this object.
+ * <p>Thread-safe. No read of the store happens under the lock, which is that of the node.
  */
 public final class StoredCounts {
 
-    /** The counts may take the memory budget of the store divided by this, up to a size. */
+    /** The counts may take the memory budget of the node divided by this, up to a size. */
     private static final int HEAP_DIVISOR = 16;
 
     private static final long CAPACITY_BYTES_MAX = 1 << 30;
@@ -63,6 +63,7 @@ public final class StoredCounts {
 
     private final Store store;
     private final StateMachine state;
+    private final Memory memory;
     private final FairBudget budget;
     private final RowListener listener = new Listener();
 
@@ -70,17 +71,30 @@ public final class StoredCounts {
     private final ConcurrentNavigableMap<byte[], Counted> counted =
             new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
 
-    /** The least recently used come first. */
-    @GuardedBy("this")
-    private final SequencedSet<Counted> byUse = new LinkedHashSet<>();
+    /** The counts of all stores of a node. Its monitor is the lock. */
+    private static final class Memory {
 
-    @GuardedBy("this")
-    private final Map<Tenant, SequencedSet<Counted>> byTenant = new HashMap<>();
+        final FairBudget budget;
 
-    /** The rows with one prefix. The lock of the outer object guards the history and the charge. */
+        /** The least recently used come first. */
+        @GuardedBy("this")
+        final SequencedSet<Counted> byUse = new LinkedHashSet<>();
+
+        @GuardedBy("this")
+        final Map<Tenant, SequencedSet<Counted>> byTenant = new HashMap<>();
+
+        Memory(long capacityBytes) {
+            this.budget = new FairBudget(capacityBytes, 0);
+        }
+    }
+
+    /** The rows with one prefix. The lock guards the history and the charge. */
     private static final class Counted {
         final byte[] prefix;
         final BucketHistory history;
+
+        /** The counts of the same store. */
+        final Map<byte[], Counted> ofStore;
 
         /** Held while rows are counted, so that two commands do not count the same ones. */
         final ReentrantLock counting = new ReentrantLock();
@@ -95,7 +109,8 @@ public final class StoredCounts {
         long chargedBytes;
         long usedNanos;
 
-        Counted(byte[] prefix) {
+        Counted(byte[] prefix, Map<byte[], Counted> ofStore) {
+            this.ofStore = ofStore;
             this.prefix = prefix;
             this.history = new BucketHistory(prefix[prefix.length - 1]);
         }
@@ -110,18 +125,31 @@ public final class StoredCounts {
     }
 
     public StoredCounts(Store store) {
-        this(store, Math.min(CAPACITY_BYTES_MAX, store.state().environment().heapBytes() / HEAP_DIVISOR));
+        this(store, store.state().resources().shared(Memory.class, () -> {
+            long heapBytes = store.state().environment().heapBytes();
+            return new Memory(Math.min(CAPACITY_BYTES_MAX, heapBytes / HEAP_DIVISOR));
+        }));
     }
 
     StoredCounts(Store store, long capacityBytes) {
-        this.store = store;
-        this.state = store.state();
-        this.budget = new FairBudget(capacityBytes, 0);
+        this(store, new Memory(capacityBytes));
     }
 
-    /** Returns the memory of all counts. */
+    private StoredCounts(Store store, Memory memory) {
+        this.store = store;
+        this.state = store.state();
+        this.memory = memory;
+        this.budget = memory.budget;
+    }
+
+    /** Returns the memory of all counts of the node. */
     public long usedBytes() {
         return budget.used();
+    }
+
+    /** Drops the counts of this store, so that other stores get their memory. */
+    public void clear() {
+        counted.values().forEach(this::drop);
     }
 
     // ---- For commands ----
@@ -172,15 +200,15 @@ public final class StoredCounts {
         }
         costs.needThread();
         Counted rows;
-        synchronized (this) {
-            rows = counted.computeIfAbsent(prefix, Counted::new);
+        synchronized (memory) {
+            rows = counted.computeIfAbsent(prefix, _ -> new Counted(prefix, counted));
             if (!tenant.equals(rows.tenant)) {
                 release(rows);
                 rows.tenant = tenant;
             }
             rows.usedNanos = state.environment().ticker().nanos();
-            byUse.addLast(rows);
-            byTenant.computeIfAbsent(tenant, _ -> new LinkedHashSet<>()).addLast(rows);
+            memory.byUse.addLast(rows);
+            memory.byTenant.computeIfAbsent(tenant, _ -> new LinkedHashSet<>()).addLast(rows);
             charge(rows);
         }
         if (!rows.hasBegun) {
@@ -194,7 +222,7 @@ public final class StoredCounts {
         try {
             if (!rows.hasBegun) {
                 long revision = state.listenToRows(listener);
-                synchronized (this) {
+                synchronized (memory) {
                     rows.history.beginAfter(revision);
                 }
                 rows.hasBegun = true;
@@ -238,7 +266,7 @@ public final class StoredCounts {
     private @Nullable Buckets around(Counted rows, Buckets gap, long revision, ReadCosts costs) {
         Buckets newest;
         List<Change> later;
-        synchronized (this) {
+        synchronized (memory) {
             newest = rows.history.newest();
             later = copyAfter(rows, revision);
         }
@@ -257,7 +285,7 @@ public final class StoredCounts {
             return;
         }
         Buckets newer = BucketHistory.redo(buckets, later);
-        synchronized (this) {
+        synchronized (memory) {
             List<Change> all = rows.history.after(revision);
             if (all != null && rows.tenant != null) {
                 rows.history.enter(BucketHistory.redo(newer, all.subList(later.size(), all.size())));
@@ -266,15 +294,17 @@ public final class StoredCounts {
         }
     }
 
-    private synchronized @Nullable List<Change> copyAfter(Counted rows, long revision) {
-        List<Change> later = rows.tenant == null ? null : rows.history.after(revision);
-        return later == null ? null : List.copyOf(later);
+    private @Nullable List<Change> copyAfter(Counted rows, long revision) {
+        synchronized (memory) {
+            List<Change> later = rows.tenant == null ? null : rows.history.after(revision);
+            return later == null ? null : List.copyOf(later);
+        }
     }
 
     // ---- Memory ----
 
     /** Charges the present size of some counts, and evicts counts until all fit. */
-    @GuardedBy("this")
+    @GuardedBy("memory")
     private void charge(Counted rows) {
         long historyBytesMax = budget.capacity() / HISTORY_DIVISOR;
         if (rows.history.isLong(historyBytesMax)) {
@@ -293,26 +323,28 @@ public final class StoredCounts {
         }
     }
 
-    @GuardedBy("this")
+    @GuardedBy("memory")
     private Counted victim() {
-        Counted oldest = byUse.getFirst();
+        Counted oldest = memory.byUse.getFirst();
         return state.environment().ticker().nanos() - oldest.usedNanos > IDLE_NANOS
                 ? oldest
-                : Objects.requireNonNull(byTenant.get(budget.heaviest())).getFirst();
+                : Objects.requireNonNull(memory.byTenant.get(budget.heaviest())).getFirst();
     }
 
-    private synchronized void drop(Counted rows) {
-        release(rows);
-        byUse.remove(rows);
-        counted.remove(rows.prefix, rows);
+    private void drop(Counted rows) {
+        synchronized (memory) {
+            release(rows);
+            memory.byUse.remove(rows);
+            rows.ofStore.remove(rows.prefix, rows);
+        }
     }
 
-    @GuardedBy("this")
+    @GuardedBy("memory")
     private void release(Counted rows) {
         Tenant tenant = rows.tenant;
         if (tenant != null) {
             budget.release(tenant, rows.chargedBytes);
-            byTenant.computeIfPresent(tenant, (_, all) -> all.remove(rows) && all.isEmpty() ? null : all);
+            memory.byTenant.computeIfPresent(tenant, (_, all) -> all.remove(rows) && all.isEmpty() ? null : all);
         }
         rows.tenant = null;
         rows.chargedBytes = 0;
@@ -320,10 +352,12 @@ public final class StoredCounts {
 
     // ---- For the thread that applies entries ----
 
-    private synchronized void add(Counted rows, Change change) {
-        if (rows.tenant != null) {
-            rows.history.add(change);
-            charge(rows);
+    private void add(Counted rows, Change change) {
+        synchronized (memory) {
+            if (rows.tenant != null) {
+                rows.history.add(change);
+                charge(rows);
+            }
         }
     }
 
@@ -334,7 +368,7 @@ public final class StoredCounts {
         @Override
         public void entry(long firstRevision) {
             if (firstRevision <= lastRevision) { // Some changes would count twice.
-                counted.values().forEach(StoredCounts.this::drop);
+                clear();
             }
             lookups = 0;
         }

@@ -308,6 +308,30 @@ final class StoredCountsTest {
     }
 
     @Test
+    void theStoresOfANodeShareTheMemoryButNotTheCounts(@TempDir Path shard) {
+        steps("a", ANN, ROWS);
+        long ofOne = counts.usedBytes();
+        Store root = store;
+        StoredCounts ofRoot = counts;
+        try (Store other = Store.open(
+                shard, root.options(), root.state().environment(), root.state().resources())) {
+            store = other;
+            counts = new StoredCounts(other);
+            fill("a");
+            put("a", 1, 1);
+            assertThat(steps("a", ANN, ROWS + 1)).isGreaterThan(ROWS);
+            assertThat(ofRoot.usedBytes()).isGreaterThan(ofOne);
+
+            counts.clear();
+        } finally {
+            store = root;
+            counts = ofRoot;
+        }
+        assertThat(counts.usedBytes()).isEqualTo(ofOne);
+        assertThat(steps("a", ANN, ROWS)).isLessThan(FEW_STEPS);
+    }
+
+    @Test
     void littleMemoryMeansLargerBuckets() {
         counts = new StoredCounts(store, 16 << 10);
         steps("a", ANN, ROWS);

@@ -1,0 +1,117 @@
+package dev.varve.commands;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.users.User;
+import dev.varve.storage.Durability;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The sequencers of two shards share the limits of one node. */
+class SequencerMemoryTest {
+
+    private static final Sender GREEDY = new Sender(User.ANONYMOUS, 0, 0, Tenant.connection(1));
+    private static final Sender MODEST = new Sender(User.ANONYMOUS, 0, 0, Tenant.connection(2));
+
+    private final SequencerMemory node = new SequencerMemory(newLog(), new SequencerLimits(80, 200_000, 1000, 1000));
+    private final Shard one = new Shard();
+    private final Shard other = new Shard();
+
+    private static FakeLog newLog() {
+        FakeLog log = new FakeLog();
+        log.limits = new ValueLimits(50_000, 100_000);
+        return log;
+    }
+
+    private final class Shard {
+        final FakeLog log = newLog();
+        final ManualExecutor pool = new ManualExecutor();
+        final WriteSequencer sequencer = new WriteSequencer(log, log, pool, node);
+
+        Answer submit(Sender sender, Command command) {
+            Answer answer = new Answer();
+            sequencer.submit(command.by(sender), Durability.MAJORITY, answer);
+            return answer;
+        }
+
+        Answer put(Sender sender, int number, int valueBytes) {
+            return submit(sender, Commands.put(key(number), new byte[valueBytes]));
+        }
+
+        Answer appendToLargeValue() {
+            log.preload(key(0), new byte[40_000]);
+            return submit(GREEDY, Commands.transact(new Operation.Append(key(0), new byte[1])));
+        }
+
+        void finish() {
+            while (pool.size() > 0 || log.apply() || log.report()) {
+                pool.runAll();
+            }
+        }
+    }
+
+    private static byte[] key(int number) {
+        return ("k" + number).getBytes(UTF_8);
+    }
+
+    @AfterEach
+    void nothingStaysCharged() {
+        one.finish();
+        other.finish();
+        assertThat(List.of(node.commands, node.bytes, node.values, node.large))
+                .allSatisfy(budget -> assertThat(budget.used()).isZero());
+    }
+
+    @Test
+    void aGreedyTenantHasOneShareForAllShards() {
+        IntStream.range(0, 80).forEach(i -> one.put(GREEDY, i, 1));
+
+        Answer greedy = other.put(GREEDY, 0, 1);
+        Answer modest = other.put(MODEST, 1, 1);
+        other.finish();
+
+        assertThat(greedy.toString()).isEqualTo("failed: OVERLOADED");
+        assertThat(modest.committed).isPositive();
+    }
+
+    @Test
+    void theFirstWriteOfAShardCountsAgainstTheBytesOfTheNode() {
+        IntStream.range(0, 4).forEach(i -> one.put(GREEDY, i, 45_000));
+
+        assertThat(other.put(GREEDY, 0, 45_000).toString()).isEqualTo("failed: OVERLOADED");
+    }
+
+    @Test
+    void memoryThatOneShardFreesWakesAnother() {
+        one.appendToLargeValue();
+        Answer waiting = other.appendToLargeValue();
+        other.finish();
+        assertThat(node.values.waiting()).isOne();
+
+        one.finish();
+        other.finish();
+
+        assertThat(waiting.committed).isPositive();
+    }
+
+    @Test
+    void aShardThatLeavesGivesBackTheCopiesOfItsLog() {
+        one.sequencer.countCopy(200_000);
+        Answer waiting = other.appendToLargeValue();
+        assertThat(node.values.waiting()).isOne();
+
+        one.sequencer.suspend(new StoreException(StoreException.Kind.CLOSED, "closed"));
+        one.sequencer.leave();
+        one.sequencer.countCopy(-200_000);
+        other.finish();
+
+        assertThat(waiting.committed).isPositive();
+    }
+}
