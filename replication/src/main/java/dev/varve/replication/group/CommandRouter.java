@@ -24,6 +24,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -43,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The commands of a tenant keep their order. Tenants share the places for forwarding, so one that has many commands
  * does not hold up the others. While long work holds up the forwarded commands, commands on other keys may
  * {@linkplain Overtaking overtake}, as they do on the leader.
+ *
+ * <p>The routers of a node's shards share one {@link Room}. Forwarded commands then keep their room until the answer,
+ * since each router has its own places.
  *
  * <p>The router asks the leader whether the commands advance that have had no answer for a while, and tells their
  * {@link WaitObserver}s. These may move the deadlines, which the next question brings to the leader.
@@ -102,9 +106,12 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private long arrivals;
 
-    /** The room for {@link #waiting}, in bytes. */
+    /** The room for {@link #waiting}. */
+    private final Room room;
+
+    /** What this router holds of the room. */
     @GuardedBy("lock")
-    private final FairBudget room = new FairBudget(WAITING_BYTES_MAX, WAITING_BYTES_MAX / 8);
+    private long roomHeld;
 
     /** The places for forwarding. Its callbacks run under the lock. */
     @GuardedBy("lock")
@@ -153,6 +160,18 @@ public final class CommandRouter {
 
     @GuardedBy("lock")
     private boolean closed;
+
+    /** The memory for the commands that all routers of a node hold. */
+    public static final class Room {
+
+        private final FairBudget bytes = new FairBudget(WAITING_BYTES_MAX, WAITING_BYTES_MAX / 8);
+        private final BooleanSupplier shared;
+
+        /** Creates an empty room; {@code shared} returns whether the node has several routers. */
+        public Room(BooleanSupplier shared) {
+            this.shared = shared;
+        }
+    }
 
     /** The routes that a command can take. */
     public interface Ways {
@@ -222,6 +241,9 @@ public final class CommandRouter {
         private long longUntilNanos;
 
         private ForwardingSlots.@Nullable Slot slot;
+
+        /** Whether it holds room although it has been forwarded. Guarded by the lock. */
+        private boolean keepsRoom;
 
         /** Its wait for places; null if it has had them at once. */
         private FairBudget.@Nullable Waiter waiter;
@@ -354,13 +376,19 @@ public final class CommandRouter {
      * Creates a router.
      *
      * @param session see {@link ForwardingSlots}
-     * @param heapBytes the memory budget of the replica
+     * @param heapBytes the memory budget of the node
      */
-    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes) {
+    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes, Room room) {
+        this.room = room;
         this.placeBytes = Math.min(16 << 20, heapBytes / 16) / FORWARDED_MAX;
         this.ways = ways;
         this.ticker = ticker;
         this.slots = new ForwardingSlots(session, SLOTS);
+    }
+
+    /** Creates the only router of a node. */
+    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes) {
+        this(ways, ticker, session, heapBytes, new Room(() -> false));
     }
 
     /** Submits a command; see {@link Replica#submit}. */
@@ -375,7 +403,7 @@ public final class CommandRouter {
         try {
             if (closed) {
                 refusal = new StoreException(Kind.CLOSED, "the node stops, or replaces its store");
-            } else if (!room.tryTake(routed.tenant(), routed.roomBytes())) {
+            } else if (!takeRoom(routed)) {
                 refusal = new StoreException(
                         Kind.OVERLOADED,
                         "too many writes wait for the leader, the limits are " + WAITING_MAX + " writes and "
@@ -398,6 +426,39 @@ public final class CommandRouter {
         route();
     }
 
+    /** A shard without a leader leaves a quarter of the room to other shards, unless the tenant holds little. */
+    @GuardedBy("lock")
+    private boolean takeRoom(Routed routed) {
+        boolean hasEnough = roomHeld >= WAITING_BYTES_MAX / 4 * 3
+                && room.shared.getAsBoolean()
+                && room.bytes.held(routed.tenant()) + routed.roomBytes() > WAITING_BYTES_MAX / 16;
+        if (hasEnough || !room.bytes.tryTake(routed.tenant(), routed.roomBytes())) {
+            return false;
+        }
+        roomHeld += routed.roomBytes();
+        return true;
+    }
+
+    @GuardedBy("lock")
+    private void chargeRoom(Routed routed) {
+        room.bytes.charge(routed.tenant(), routed.roomBytes());
+        roomHeld += routed.roomBytes();
+    }
+
+    @GuardedBy("lock")
+    private void releaseRoom(Routed routed) {
+        room.bytes.release(routed.tenant(), routed.roomBytes());
+        roomHeld -= routed.roomBytes();
+    }
+
+    @GuardedBy("lock")
+    private void releaseKeptRoom(Routed routed) {
+        if (routed.keepsRoom) {
+            routed.keepsRoom = false;
+            releaseRoom(routed);
+        }
+    }
+
     @GuardedBy("lock")
     private void enqueue(Routed routed) {
         parked.incrementAndGet();
@@ -416,7 +477,7 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private void dequeue(Routed routed, boolean keepsPlaces) {
         waiting.remove(routed.arrival);
-        room.release(routed.tenant(), routed.roomBytes());
+        releaseRoom(routed);
         if (placed.remove(routed.arrival) == null) {
             var _ = places.cancel(Objects.requireNonNull(routed.waiter));
         } else if (!keepsPlaces) {
@@ -471,6 +532,9 @@ public final class CommandRouter {
                 dequeue(routed, false);
             }
             parked.addAndGet(-left.size());
+            for (Routed routed : unanswered().toList()) {
+                releaseKeptRoom(routed);
+            }
         } finally {
             lock.unlock();
         }
@@ -486,7 +550,7 @@ public final class CommandRouter {
             if (!stopping) {
                 // It must stay ahead of the later commands of its tenant, so it cannot wait for room or places.
                 enqueue(routed);
-                room.charge(routed.tenant(), routed.roomBytes());
+                chargeRoom(routed);
                 places.charge(routed.tenant(), routed.places());
                 place(routed);
                 overtaking = null; // It has not seen this command.
@@ -675,6 +739,10 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private void send(@Nullable String leader, Routed next) {
         next.target = leader;
+        if (room.shared.getAsBoolean()) {
+            next.keepsRoom = true;
+            chargeRoom(next);
+        }
         next.forwardedNanos = ticker.nanos();
         next.longUntilNanos = next.forwardedNanos;
         try {
@@ -785,6 +853,7 @@ public final class CommandRouter {
             } else {
                 known = inSparePlaces.remove(routed);
             }
+            releaseKeptRoom(routed);
             more = !waiting.isEmpty();
         } finally {
             lock.unlock();

@@ -5,7 +5,8 @@ import java.util.function.IntConsumer;
 
 /**
  * Limits the messages with entries that are in flight to one follower. JRaft counts messages and not bytes, and keeps
- * each in memory until it is answered. So the limit is lower while the log has large entries. Thread-safe.
+ * each in memory until it is answered. So the limit is lower while the log has large entries. The busy replicas
+ * of a node divide the limit. Thread-safe.
  */
 final class MessagesInFlight {
 
@@ -18,6 +19,7 @@ final class MessagesInFlight {
     private final int most;
     private final long bytesMax;
     private final IntConsumer limit;
+    private final EntryMemory.Part memory;
 
     @GuardedBy("this")
     private int present;
@@ -26,7 +28,8 @@ final class MessagesInFlight {
     private int calm;
 
     /** @param limit sets how many messages may be in flight when one more is sent */
-    MessagesInFlight(int most, long heapBytes, IntConsumer limit) {
+    MessagesInFlight(int most, long heapBytes, EntryMemory.Part memory, IntConsumer limit) {
+        this.memory = memory;
         this.most = most;
         this.bytesMax = heapBytes / HEAP_DIVISOR;
         this.limit = limit;
@@ -34,9 +37,16 @@ final class MessagesInFlight {
         limit.accept(most);
     }
 
+    /** Creates the limit of a node's only replica. */
+    MessagesInFlight(int most, long heapBytes, IntConsumer limit) {
+        this(most, heapBytes, new EntryMemory().join(), limit);
+    }
+
     /** Takes note of an entry that is about to be sent. */
     synchronized void saw(int entryBytes) {
-        int fitting = Math.clamp(bytesMax / Math.max(1, entryBytes) - 1, 1, most); // JRaft cannot work with 0.
+        int senders = memory.saw(entryBytes);
+        long bySize = bytesMax / senders / Math.max(1, entryBytes) - 1;
+        int fitting = Math.clamp(bySize, 1, Math.max(1, most / senders)); // JRaft cannot work with 0.
         if (fitting > present && ++calm < CALM_ENTRIES) {
             return;
         }

@@ -59,7 +59,9 @@ class CommandRouterTest {
     private List<ProgressCodec.Awaited> asked = List.of();
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
-    private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7, 1L << 30);
+    private boolean sharded;
+    private final CommandRouter.Room room = new CommandRouter.Room(() -> sharded);
+    private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7, 1L << 30, room);
 
     private final class Ways implements CommandRouter.Ways {
         @Override
@@ -136,6 +138,47 @@ class CommandRouterTest {
 
     private static Outcome notLeading() {
         return new Outcome.Failed(new StoreException(Kind.NO_LEADER, "not I"));
+    }
+
+    /** Submits writes of 1 MB until one is refused, and returns how many were taken. */
+    private static int fill(CommandRouter shard) {
+        Command write = Commands.put(new byte[1], new byte[1_000_000]);
+        List<Outcome> refusals = new ArrayList<>();
+        int taken = -1;
+        for (; refusals.isEmpty(); taken++) {
+            shard.submit(write, DEADLINE, refusals::add);
+        }
+        return taken;
+    }
+
+    private CommandRouter otherShard() {
+        return new CommandRouter(new Ways(), () -> now, 8, 1L << 30, room);
+    }
+
+    @Test
+    void theShardsOfANodeShareTheRoomAndOneWithoutALeaderLeavesSome() {
+        sharded = true;
+
+        assertThat(fill(router)).isEqualTo(51);
+        assertThat(fill(otherShard())).isEqualTo(16);
+
+        router.close();
+        assertThat(fill(otherShard())).isEqualTo(51);
+    }
+
+    @Test
+    void forwardedCommandsOfAShardKeepTheirRoomUntilTheirAnswer() {
+        sharded = true;
+        leader = "n1";
+        assertThat(fill(router)).isEqualTo(51);
+        assertThat(arrivals).isNotEmpty();
+
+        arrivals.getFirst().answered(new Outcome.Committed(3));
+        assertThat(fill(router)).isOne();
+
+        router.close();
+        arrivals.get(1).answered(new Outcome.Committed(4));
+        assertThat(fill(otherShard()) + fill(otherShard())).isEqualTo(67);
     }
 
     @Test

@@ -11,7 +11,7 @@ class MessagesInFlightTest {
     @Test
     void largeEntriesLowerTheLimitForSomeTime() {
         List<Integer> limits = new ArrayList<>();
-        MessagesInFlight messages = new MessagesInFlight(8, 96 << 20, limits::add);
+        MessagesInFlight messages = new MessagesInFlight(8, 96 << 20, new EntryMemory().join(), limits::add);
 
         messages.saw(100);
         messages.saw(2 << 20);
