@@ -19,6 +19,7 @@ import dev.varve.storage.index.IndexEntry;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +33,7 @@ public final class StoredState implements StateReader {
     private final int batchBytesMax;
     private final Thresholds thresholds;
     private final RandomGenerator random;
-    private final Users users;
+    private final Supplier<Users> users;
     private final OverdueKeys overdue;
     private final StoredCounts counts;
 
@@ -41,7 +42,16 @@ public final class StoredState implements StateReader {
         this(store, users, overdue, Thresholds.DEFAULTS);
     }
 
+    /** @param users returns the users whose rights count. For a shard they are those of its node's root */
+    public StoredState(Store store, Supplier<Users> users, OverdueKeys overdue) {
+        this(store, users, overdue, Thresholds.DEFAULTS);
+    }
+
     StoredState(Store store, Users users, OverdueKeys overdue, Thresholds thresholds) {
+        this(store, () -> users, overdue, thresholds);
+    }
+
+    private StoredState(Store store, Supplier<Users> users, OverdueKeys overdue, Thresholds thresholds) {
         this.state = store.state();
         this.keys = store.reader().newest();
         this.batchBytesMax = store.options().maxBatchBytes();
@@ -158,15 +168,16 @@ public final class StoredState implements StateReader {
 
     @Override
     public long usersRevision() {
-        return users.table().revision();
+        return users.get().table().revision();
     }
 
     @Override
     public @Nullable StoreException refusal(Command command) {
         Sender sender = command.sender();
-        String trouble = sender.user().equals(User.ADMIN_SECRET) ? null : users.trouble();
+        String trouble =
+                sender.user().equals(User.ADMIN_SECRET) ? null : users.get().trouble();
         return trouble == null
-                ? CommandRights.refusal(users.find(sender.user(), sender.secretId()), command)
+                ? CommandRights.refusal(users.get().find(sender.user(), sender.secretId()), command)
                 : new StoreException(StoreException.Kind.BLOCKED, trouble + "; nothing was written");
     }
 
@@ -174,7 +185,7 @@ public final class StoredState implements StateReader {
     public @Nullable StoreException refusal(Sender sender, Right.Kind right, byte[] key) {
         return sender.equals(Sender.SYSTEM)
                 ? null
-                : CommandRights.refusal(users.find(sender.user(), sender.secretId()), right, key);
+                : CommandRights.refusal(users.get().find(sender.user(), sender.secretId()), right, key);
     }
 
     @Override
@@ -182,7 +193,7 @@ public final class StoredState implements StateReader {
         if (sender.equals(Sender.SYSTEM)) {
             return List.of(range);
         }
-        User user = users.find(sender.user(), sender.secretId());
+        User user = users.get().find(sender.user(), sender.secretId());
         return user == null ? List.of() : ReadableRanges.of(user, range);
     }
 
@@ -190,6 +201,6 @@ public final class StoredState implements StateReader {
     public @Nullable StoreException refusalToPublish(Sender sender, byte[] channel, byte[] message) {
         return sender.equals(Sender.SYSTEM)
                 ? null
-                : CommandRights.refusalToPublish(users.find(sender.user(), sender.secretId()), channel, message);
+                : CommandRights.refusalToPublish(users.get().find(sender.user(), sender.secretId()), channel, message);
     }
 }

@@ -35,6 +35,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -92,7 +93,8 @@ public final class GroupRequests {
      * @param newestMessage returns the highest number of a message that a node answers, if it has told that
      * @param admission decides whether there is space for a write
      * @param watch observes how long entries take
-     * @param users the users of the store, whose rights the leader checks
+     * @param users returns the users of the root, whose rights the leader checks
+     * @param usersRevision returns the revision of the root up to which this node has the users
      * @param coldReads runs reads of the sequencer that may wait for the disk
      */
     public GroupRequests(
@@ -105,7 +107,8 @@ public final class GroupRequests {
             Function<String, OptionalInt> newestMessage,
             RaftProposer.Admission admission,
             RaftProposer.Watch watch,
-            Users users,
+            Supplier<Users> users,
+            LongSupplier usersRevision,
             EncodedOperation.Decoder decoder,
             Executor coldReads) {
         this.store = store;
@@ -137,7 +140,7 @@ public final class GroupRequests {
         int requestBytes = state.limits().writeBytesMax();
         ForwardedCommands forwarded = new ForwardedCommands(
                 decisions,
-                store::revision,
+                usersRevision,
                 transport::schedule,
                 decoder,
                 node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);

@@ -1,9 +1,11 @@
 package dev.varve.replication.members;
 
+import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallFuture;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.users.ClusterUsers;
 import dev.varve.storage.io.Ticker;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -12,11 +14,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
-/** Counts the other members that have applied a revision, by asking them. Thread-safe. */
+/** Counts the other members that have applied a revision, by asking them, and answers them. Thread-safe. */
 public final class AppliedQuestions {
 
     /** A member that lacks the revision answers after this time, and is asked again in the next round. */
@@ -42,6 +45,18 @@ public final class AppliedQuestions {
         this.transport = transport;
         this.others = others;
         this.ticker = ticker;
+    }
+
+    /** Starts to answer the questions of the other members. */
+    public void answer(ClusterUsers.Applied applied) {
+        transport.handle(MessageIds.APPLIED, (from, body, reply) -> {
+            BodyReader in = new BodyReader(body);
+            applied.await(
+                    in.i64(),
+                    ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(in.i32()),
+                    late -> reply.answer(
+                            new BodyWriter(1).u8(late == null ? 1 : 0).bytes()));
+        });
     }
 
     /** Asks until so many members have the revision, or the deadline has passed. Never blocks. */

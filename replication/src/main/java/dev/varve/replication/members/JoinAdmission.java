@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +43,9 @@ public final class JoinAdmission {
     /** In this time, members ask each other for their status several times. */
     private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
+    /** Further voters would slow down a sharded root, and add little safety. So further nodes join as learners. */
+    static final int SHARDED_VOTERS_MAX = 5;
+
     private final ReplicaNode replica;
     private final RaftTransport transport;
     private final KnownMembers known;
@@ -56,6 +60,7 @@ public final class JoinAdmission {
     private final Map<String, Newcomer> newcomers = new ConcurrentHashMap<>();
 
     private final AtomicBoolean admitting = new AtomicBoolean();
+    private volatile BooleanSupplier held = () -> false;
 
     /**
      * @param own the address that this node reports to others; empty if it does not know it
@@ -89,6 +94,16 @@ public final class JoinAdmission {
     /** Called when the members have changed. */
     public void membersChanged() {
         newcomers.clear();
+    }
+
+    /** Adds no node while a condition holds. The condition must not block. */
+    public void holdWhile(BooleanSupplier condition) {
+        held = condition;
+    }
+
+    /** Returns whether a node is being added, or the level is being raised. */
+    public boolean isAdmitting() {
+        return admitting.get();
     }
 
     /** Stops adding nodes until {@link #resume}. Returns false if a node is being added now. */
@@ -241,13 +256,24 @@ public final class JoinAdmission {
         }
         boolean due = newcomer == null || newcomer.isCertain();
         if (!behind && due && isConnected(node, newcomer) && admitting.compareAndSet(false, true)) {
-            if (newcomer == null || newcomer.attempts.tryBegin()) {
-                admit(node, joining, standing, newcomer);
+            if (held.getAsBoolean()) { // Checked only now, so that the holder sees every admission that it has missed.
+                admitting.set(false);
+                if (newcomer != null) {
+                    newcomer.trouble = "shards are being enabled";
+                }
+            } else if (newcomer == null || newcomer.attempts.tryBegin()) {
+                boolean surplus = replica.state().isSharded() && isSurplusVoter(known.members(), node);
+                admit(node, joining, surplus ? MemberRegister.Standing.LEARNER : standing, newcomer);
             } else {
                 admitting.set(false);
             }
         }
         return "";
+    }
+
+    /** Returns whether a sharded root has enough voters without a node. A voter that lost its disk stays one. */
+    static boolean isSurplusVoter(RaftConfiguration members, String node) {
+        return members.voters().size() >= SHARDED_VOTERS_MAX && KnownMembers.member(members.voters(), node) == null;
     }
 
     /** Connects first, because JRaft gives up an unconnected node, and holds the lock of its own node meanwhile. */

@@ -1,6 +1,5 @@
 package dev.varve.replication.members;
 
-import dev.varve.replication.raft.ProposalException;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.engine.ClusterTime;
@@ -26,7 +25,7 @@ public final class LeaderTime {
     private static final long LOOK_MILLIS = 10_000;
 
     /** After a longer jump the followers get the new time at once, and not with the next write. */
-    private static final long FAR_MICROS = TimeUnit.SECONDS.toMicros(1);
+    static final long FAR_MICROS = TimeUnit.SECONDS.toMicros(1);
 
     private final ReplicaNode replica;
     private final StateMachine state;
@@ -96,7 +95,7 @@ public final class LeaderTime {
                         long jumped = jump.to(state, wall.getAsLong());
                         setInTerm = term;
                         if (jumped > FAR_MICROS) {
-                            log(term);
+                            replica.logTime(term);
                         }
                         then.run();
                     }
@@ -104,27 +103,17 @@ public final class LeaderTime {
                 .start();
     }
 
-    /** Writes an entry that holds only the time. */
-    private void log(long term) {
-        replica.propose(term, List.of(), new ReplicaNode.EntryCallback() {
-            @Override
-            public void applied(long firstRevision) {}
-
-            @Override
-            public void failed(ProposalException failure) {
-                // The next entry has the time, too.
-            }
-        });
-    }
-
-    /** Starts to log the time while nobody writes, as long as this node leads; see {@link ClusterTime#isDue}. */
+    /**
+     * Starts to log the time while nobody writes, as long as this node leads; see {@link ClusterTime#isDue}. A sharded
+     * root logs it at each check, since the leaders of the shards go by the clocks of its replicas.
+     */
     public void start() {
         transport.repeat(() -> closed, LOOK_MILLIS, () -> {
             long term = replica.leadingTerm();
             if (term != 0) {
                 blocking.execute(() -> {
-                    if (ClusterTime.isDue(state)) {
-                        log(term);
+                    if (state.isSharded() ? !state.isWithinWrite() : ClusterTime.isDue(state)) {
+                        replica.logTime(term);
                     }
                 });
             }

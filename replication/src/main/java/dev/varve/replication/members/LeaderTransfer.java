@@ -59,7 +59,11 @@ public final class LeaderTransfer {
     /** True while a thread checks the disks. That thread owns {@link #absences} and {@link #notBeforeNanos}. */
     private final AtomicBoolean checking = new AtomicBoolean();
 
-    private final Absences absences = new Absences(logger::warn, logger::info);
+    private final Absences absences;
+
+    /** The beginning of each line in the log: the shard, or nothing for the root. */
+    private final String group;
+
     private long notBeforeNanos;
     private volatile boolean closed;
 
@@ -87,6 +91,10 @@ public final class LeaderTransfer {
         this.blocking = blocking;
         this.ticker = ticker;
         this.space = space;
+        String prefix = transport.shard() == 0 ? "" : "shard " + transport.shard() + ": ";
+        this.group = prefix;
+        this.absences =
+                new Absences(words -> logger.warn("{}{}", prefix, words), words -> logger.info("{}{}", prefix, words));
         this.notBeforeNanos = ticker.nanos();
     }
 
@@ -161,7 +169,10 @@ public final class LeaderTransfer {
                 return;
             }
         } while (end - ticker.nanos() > 0 && !(alone && othersAreGone()));
-        logger.info("no other node has taken over leadership{}", trouble == null ? "" : ": " + trouble.getMessage());
+        logger.info(
+                "{}no other node has taken over leadership{}",
+                group,
+                trouble == null ? "" : ": " + trouble.getMessage());
     }
 
     private boolean anotherLeads() {
@@ -179,9 +190,19 @@ public final class LeaderTransfer {
      * Transfers leadership to another node that can lead. Returns why that was not attempted, or null. JRaft's own
      * choice may be a dead node, so it is used only if no suitable successor is known.
      */
-    @Nullable
-    StoreException toAny() {
+    public @Nullable StoreException toAny() {
         return replica.changes().transfer(statuses.successor(known.members().voters()));
+    }
+
+    /**
+     * Transfers leadership to a voter that reports no hindrance, if there is one. For a leader that decides nothing, so
+     * it does not pause between attempts.
+     */
+    public void toUnhindered(String reason) {
+        String successor = statuses.unhinderedSuccessor(known.members().voters());
+        if (successor != null && replica.changes().transfer(successor) == null) {
+            logger.info("{}transferring leadership to '{}': {}", group, successor, reason);
+        }
     }
 
     private synchronized void awaitOther(long timeoutMillis) {
@@ -205,10 +226,10 @@ public final class LeaderTransfer {
             return;
         }
         notBeforeNanos = ticker.nanos() + PAUSE_NANOS;
-        logger.warn("transferring leadership to '{}': {}", successor, reason);
+        logger.warn("{}transferring leadership to '{}': {}", group, successor, reason);
         StoreException trouble = replica.changes().transfer(successor);
         if (trouble != null) {
-            logger.warn("cannot transfer leadership to '{}': {}", successor, trouble.getMessage());
+            logger.warn("{}cannot transfer leadership to '{}': {}", group, successor, trouble.getMessage());
         }
     }
 

@@ -1,18 +1,12 @@
 package dev.varve.replication.members;
 
-import dev.varve.commands.Outcome;
-import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.Replica;
 import dev.varve.replication.transport.CallCallback;
-import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -39,9 +33,8 @@ public final class LevelRaising {
     private final RaftTransport transport;
     private final KnownMembers known;
     private final JoinAdmission admission;
-    private final IntSupplier level;
+    private final LevelRequests requests;
     private final int highest;
-    private final Supplier<@Nullable String> leader;
     private final Row row;
 
     /** Writes the row on the leader. The callback receives null once the row is committed, or why it is not. */
@@ -66,60 +59,14 @@ public final class LevelRaising {
         this.transport = transport;
         this.known = known;
         this.admission = admission;
-        this.level = level;
         this.highest = highest;
-        this.leader = leader;
         this.row = row;
-        transport.handle(MessageIds.LEVEL, this::asked);
+        this.requests = new LevelRequests(transport, level, highest, leader, this::raise);
     }
 
-    /** See {@link Replica#requireLevel}. */
+    /** See {@link LevelRequests#require}. */
     public void require(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
-        String leads = leader.get();
-        if (wanted <= level.getAsInt()) {
-            callback.accept(null);
-        } else if (wanted > highest && wanted <= ClusterLevel.HIGHEST) {
-            callback.accept(forbidden(wanted, "node '" + transport.identity().node() + "'", highest));
-        } else if (leads == null) {
-            callback.accept(new StoreException(Kind.NO_LEADER, "no leader is known; nothing was written"));
-        } else if (leads.equals(transport.identity().node())) {
-            raise(wanted, timeoutMillis, callback);
-        } else {
-            byte[] body = new BodyWriter(4).i32(wanted).bytes();
-            transport.call(leads, MessageIds.LEVEL, body, Math.max(1, timeoutMillis), new CallCallback() {
-                @Override
-                public void answered(byte[] answer) {
-                    StoreException failure = refusal(wanted, "node '" + leads + "'");
-                    try {
-                        failure = CommandCodec.decodeAnswer(answer) instanceof Outcome.Failed failed
-                                ? failed.failure()
-                                : null;
-                    } finally {
-                        callback.accept(failure);
-                    }
-                }
-
-                @Override
-                public void failed(boolean unsent, String why) {
-                    callback.accept(
-                            unsent
-                                    ? new StoreException(Kind.NO_LEADER, "the leader did not answer: " + why)
-                                    : refusal(wanted, "node '" + leads + "' (" + why + ")"));
-                }
-            });
-        }
-    }
-
-    private void asked(String from, byte[] body, CallHandler.Reply reply) {
-        int wanted = new BodyReader(body).i32();
-        Consumer<@Nullable StoreException> callback = failure -> reply.answer(
-                CommandCodec.encode(failure == null ? new Outcome.Committed(0) : new Outcome.Failed(failure)));
-        if (Objects.equals(leader.get(), transport.identity().node())) {
-            require(wanted, ASK_MILLIS, callback);
-        } else {
-            callback.accept(
-                    new StoreException(Kind.NO_LEADER, "the node does not lead its cluster; nothing was written"));
-        }
+        requests.require(wanted, timeoutMillis, callback);
     }
 
     /** Returns the error for a level that some nodes cannot read. */

@@ -4,6 +4,7 @@ import dev.varve.commands.CommandRights;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
@@ -16,6 +17,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.RaftConfiguration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,6 +56,8 @@ public final class Membership {
      */
     private final Map<String, Long> changing = new ConcurrentHashMap<>();
 
+    private volatile @Nullable ShardPlaces shards;
+
     /** @param leader returns the name of the leader, or null if it is unknown */
     public Membership(
             ReplicaNode replica,
@@ -71,6 +75,11 @@ public final class Membership {
         this.register = register;
         this.users = users;
         transport.handle(MessageIds.CHANGE, this::asked);
+    }
+
+    /** Refuses from now on to remove a node that has a replica of a shard. */
+    public void keepNodesOf(ShardPlaces places) {
+        shards = places;
     }
 
     /**
@@ -289,10 +298,32 @@ public final class Membership {
             case ADD ->
                 learns ? "'" + node + "' is a learner; run 'varve cluster promote " + node + "' to let it vote" : null;
             case ADD_LEARNER -> votes ? "'" + node + "' is a voting member; remove it first" : null;
-            case PROMOTE -> learns ? null : "'" + node + "' is not a learner of the cluster";
-            case REMOVE -> votes || learns || isInvited(node) ? null : "'" + node + "' is not a member of the cluster";
+            case PROMOTE -> learns ? enoughVoters(node) : "'" + node + "' is not a learner of the cluster";
+            case REMOVE ->
+                votes || learns || isInvited(node) ? replicasOn(node) : "'" + node + "' is not a member of the cluster";
             case TRANSFER -> null;
         };
+    }
+
+    private @Nullable String enoughVoters(String node) {
+        return replica.state().isSharded() && JoinAdmission.isSurplusVoter(members(), node)
+                ? "the root of a sharded cluster needs no more than " + JoinAdmission.SHARDED_VOTERS_MAX
+                        + " voters; remove one first. As a learner, '" + node + "' can still vote in shards"
+                : null;
+    }
+
+    private @Nullable String replicasOn(String node) {
+        ShardPlaces places = shards;
+        List<String> there = places == null
+                ? List.of()
+                : places.shards().stream()
+                        .filter(shard -> places.nodes(shard).contains(node))
+                        .map(String::valueOf)
+                        .toList();
+        return there.isEmpty()
+                ? null
+                : "'" + node + "' has replicas of these shards: " + String.join(", ", there)
+                        + ". Move them first, with 'varve shards move'";
     }
 
     private boolean isInvited(String node) {

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds what the nodes report about themselves. Each node asks all others every {@value #ASK_MILLIS} ms. The reports
- * include the addresses of the HTTP ports. Thread-safe.
+ * include the addresses of the HTTP ports. The table of a shard is not started, and {@link ShardStatuses} fills it.
+ * Thread-safe.
  */
 public final class PeerStatusTable {
 
@@ -213,7 +214,7 @@ public final class PeerStatusTable {
             String listens = in.text();
             told.told(from, in.textOr(""), listens);
             this.peers.add(from);
-            answersInARow.remove(from);
+            askedBy(from);
             reply.answer(own.get().encode());
         });
     }
@@ -246,11 +247,10 @@ public final class PeerStatusTable {
         if (closed || peer.equals(transport.identity().node())) {
             return;
         }
-        transport.call(peer, MessageIds.STATUS, address, 2 * ASK_MILLIS, new CallCallback() {
+        transport.callUrgently(peer, MessageIds.STATUS, address, 2 * ASK_MILLIS, new CallCallback() {
             @Override
             public void answered(byte[] body) {
-                heard.put(peer, new Heard(PeerStatus.decode(body), ticker.nanos(), ticker.elapsedNanos()));
-                answersInARow.merge(peer, 1, Integer::sum);
+                heard(peer, PeerStatus.decode(body));
             }
 
             @Override
@@ -258,6 +258,17 @@ public final class PeerStatusTable {
                 // The node is soon asked again. The transport remembers why it cannot be reached.
             }
         });
+    }
+
+    /** Notes the answer of a node. */
+    void heard(String peer, PeerStatus status) {
+        heard.put(peer, new Heard(status, ticker.nanos(), ticker.elapsedNanos()));
+        answersInARow.merge(peer, 1, Integer::sum);
+    }
+
+    /** Notes that a node can connect to this one. */
+    void askedBy(String peer) {
+        answersInARow.remove(peer);
     }
 
     /** Asks members now. */
@@ -326,6 +337,15 @@ public final class PeerStatusTable {
                 .max(Comparator.comparingLong(each -> each.getValue().appliedIndex()))
                 .map(Map.Entry::getKey)
                 .orElse(null);
+    }
+
+    /** Like {@link #successor(List)}, but the node must report nothing that occupies it. */
+    @Nullable
+    String unhinderedSuccessor(List<String> voters) {
+        return successor(able(voters).values().stream()
+                .filter(status -> status.activity().isEmpty())
+                .map(PeerStatus::member)
+                .toList());
     }
 
     /** Returns whether the other nodes that can lead are a majority. Only then do writes not need this node's disk. */

@@ -55,7 +55,15 @@ public final class MessageIds {
     /** Asks the leader whether forwarded commands advance. */
     public static final int PROGRESS = 88;
 
-    /** The highest of these numbers, which a node reports in its status. */
+    /** Asks a node for the status of all its replicas of shards. */
+    public static final int SHARD_STATUS = 89;
+
+    /** Asks the leader of a shard to write the revision of the users. */
+    public static final int SHARD_USERS = 90;
+
+    /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
+     * cluster is sharded only at a level that tells that all nodes know them.
+     */
     public static final int NEWEST = PROGRESS;
 
     /** The highest number that nodes answer that do not report one. */

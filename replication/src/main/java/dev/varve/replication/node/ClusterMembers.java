@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ExpiryLevel;
@@ -11,7 +12,6 @@ import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTime;
-import dev.varve.replication.members.LeaderTransfer;
 import dev.varve.replication.members.LevelRaising;
 import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberAddresses;
@@ -21,9 +21,6 @@ import dev.varve.replication.members.Membership;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.SecretQuestions;
-import dev.varve.replication.members.SyncLatency;
-import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
@@ -31,7 +28,6 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
-import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
@@ -42,7 +38,6 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,19 +49,15 @@ final class ClusterMembers {
     /** A founder waits at most this long until its new cluster has the highest level. */
     private static final long FOUNDING_MILLIS = 1000;
 
-    /** Raft itself gives up each attempt after an election timeout. */
-    private static final int STEP_ASIDE_ATTEMPTS = 4;
-
     private static final long CATCH_UP_CHECK_MILLIS = 500;
 
     private final ClusterOptions options;
     private final Store store;
     private final RaftTransport transport;
     private final Ticker ticker;
-    private final Environment environment;
     private final ReplicaNode replica;
     private final StateFetcher fetcher;
-    private final SyncLatency syncs;
+    private final GroupPeers peers;
     private final MemberRegister register;
     private final MemberAddresses addresses;
     private final PeerStatusTable statuses;
@@ -74,7 +65,6 @@ final class ClusterMembers {
     private final JoinRequester joining;
     private final JoinAdmission admission;
     private final LogSpace space;
-    private final LeaderTransfer leaderTransfer;
     private final Membership membership;
     private final LevelRaising levels;
     private final LeaderTime time;
@@ -86,60 +76,56 @@ final class ClusterMembers {
      * Creates the view of one member.
      *
      * @param book the known addresses of the other nodes
-     * @param blocking runs tasks that may block
      * @param fetcher brings this node up to date if it needs more than the leader's log has
      * @param users the users of the store, whose rights the leader checks
+     * @param shards the shards, which may keep nodes from joining or leaving
      * @param http returns the address of this node's HTTP port; empty until it is known
      */
     ClusterMembers(
-            ClusterOptions options,
+            NodeParts node,
             Store store,
-            Environment environment,
             RaftTransport transport,
             PeerAddressBook book,
-            Executor blocking,
             ReplicaNode replica,
             StateFetcher fetcher,
+            GroupPeers peers,
             Users users,
+            ShardPlaces shards,
             Supplier<String> http) {
+        Executor blocking = node.blocking();
         this.http = http;
-        this.options = options;
+        this.options = node.options();
         this.store = store;
         this.transport = transport;
-        this.ticker = environment.ticker();
-        this.environment = environment;
+        this.ticker = node.environment().ticker();
         this.replica = replica;
         this.fetcher = fetcher;
+        this.peers = peers;
+        this.statuses = peers.statuses();
+        this.known = peers.known();
+        this.space = peers.space();
         this.initialCatchUp = new InitialCatchUp(ticker);
-        this.syncs = new SyncLatency(ticker);
-        store.addListener(syncs);
         this.register = new MemberRegister(replica, blocking);
         this.addresses = new MemberAddresses(replica, register, book, transport, blocking, options.told());
-        this.statuses = new PeerStatusTable(
-                transport, options.peers().keySet(), addresses::heard, options.told(), ticker, this::ownStatus);
-        this.known = new KnownMembers(store.nodeId());
+        peers.onAsked(addresses::heard);
         this.joining =
                 new JoinRequester(replica, transport, known, options.told(), book, blocking, ticker, fetcher::behind);
         this.admission = new JoinAdmission(
                 replica, transport, known, options.told(), register, book, statuses, blocking, ticker);
-        this.space = new LogSpace(store, bytesBehind -> {
-            List<String> voters = known.members().voters();
-            Map<String, Long> rooms = statuses.logRooms(voters, bytesBehind);
-            return new LogSpace.Found(rooms.getOrDefault(options.node(), 0L), rooms, voters.size() / 2 + 1);
-        });
-        this.leaderTransfer =
-                new LeaderTransfer(replica, store, statuses, known, transport, space, syncs, blocking, ticker);
-        this.membership = new Membership(replica, leaderTransfer, this::leader, transport, known, register, users);
+        admission.holdWhile(shards::holdsJoins);
+        this.membership =
+                new Membership(replica, peers.leaderTransfer(), peers::leader, transport, known, register, users);
+        membership.keepNodesOf(shards);
         this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
 
-        new SecretQuestions(transport, this::others, statuses).share(users.uses());
+        new SecretQuestions(transport, peers::others, statuses).share(users.uses());
         this.levels = new LevelRaising(
                 transport,
                 known,
                 admission,
                 store.state()::clusterLevel,
                 options.profile().maxLevel(),
-                this::leader,
+                peers::leader,
                 this::raise);
         this.expiryLevel = new ExpiryLevel(replica, known, statuses, levels, options.profile(), blocking);
     }
@@ -151,7 +137,6 @@ final class ClusterMembers {
         joining.start();
         statuses.start();
         time.start();
-        leaderTransfer.start();
         // Also without a probe, so that the first probe does not take a later lag for that of the start.
         transport.repeat(
                 initialCatchUp::isComplete,
@@ -161,30 +146,20 @@ final class ClusterMembers {
 
     /** Called when the members have changed. */
     void changed(RaftConfiguration now) {
-        known.set(now);
         admission.membersChanged();
         joining.membersChanged();
         addresses.members(now);
-        statuses.members(now);
     }
 
     /** Called when a node, perhaps this one, becomes leader. */
-    void ledBy(String node) {
+    void ledBy() {
         joining.led();
-        leaderTransfer.led();
-        statuses.ask(node);
-    }
-
-    /** Returns the leader according to Raft, or to the other nodes if this one has failed or its disk is full. */
-    @Nullable
-    String leader() {
-        return replica.failure() == null && !replica.waitsForSpace() ? replica.leader() : statuses.leading();
     }
 
     /** Returns the leader and its address; see {@link ServedStore#leader}. */
     @Nullable
     String leaderAddress() {
-        String node = leader();
+        String node = peers.leader();
         if (node == null) {
             return null;
         }
@@ -192,34 +167,9 @@ final class ClusterMembers {
         return address.isEmpty() ? null : node + "=" + address;
     }
 
-    /** Returns the other nodes that vote. */
-    List<String> otherVoters() {
-        return known.members().voters().stream()
-                .map(MessageIds::node)
-                .filter(node -> !node.equals(options.node()))
-                .toList();
-    }
-
-    /** Returns the other members, voting or not. */
-    List<String> others() {
-        RaftConfiguration members = known.members();
-        return Stream.concat(members.voters().stream(), members.learners().stream())
-                .map(MessageIds::node)
-                .filter(node -> !node.equals(options.node()))
-                .toList();
-    }
-
-    RaftConfiguration configuration() {
-        return known.members();
-    }
-
-    PeerStatusTable statuses() {
-        return statuses;
-    }
-
-    /** Returns the space for log on the disks of the members, which decides whether this node accepts a write. */
-    LogSpace space() {
-        return space;
+    /** Returns whether a node is being added. */
+    boolean isAdmitting() {
+        return admission.isAdmitting();
     }
 
     /** Changes the members or the leader; see {@link ServedStore#change}. */
@@ -270,35 +220,6 @@ final class ClusterMembers {
         } else {
             time.begin(term, then);
         }
-    }
-
-    /** Transfers leadership to another member; see {@link ServedStore#stepAside}. */
-    void stepAside() {
-        leaderTransfer.now(STEP_ASIDE_ATTEMPTS, 2L * options.electionMillis());
-    }
-
-    /** Returns how many log entries this node is behind, as far as it knows. */
-    long lag() {
-        return statuses.lag(store.state().appliedIndex());
-    }
-
-    /**
-     * Returns why this node's store must not be given up, or null. Without it, the other members must be a majority, or
-     * nobody could add a new member.
-     */
-    @Nullable
-    String indispensable() {
-        List<String> voters = known.members().voters();
-        long others = statuses.view(known.members(), replica.leader(), node -> false).stream()
-                .filter(each -> each.voter()
-                        && each.reachable()
-                        && !each.role().equals("failed")
-                        && !each.name().equals(options.node()))
-                .count();
-        return !known.isMember() || others > voters.size() / 2
-                ? null
-                : "without this node only " + others + " of the " + voters.size()
-                        + " members can be reached and have not failed, which is no majority";
     }
 
     /** Returns why requests should go to another node; null if this node is ready. */
@@ -361,7 +282,7 @@ final class ClusterMembers {
 
     /** Returns the members and their status. */
     ClusterView view(ClusterView.CatchUp catchUp) {
-        String leads = leader();
+        String leads = peers.leader();
         String seen = leads == null || statuses.isGone(leads) ? null : leads;
         return new ClusterView(
                 transport.identity().cluster(),
@@ -377,37 +298,11 @@ final class ClusterMembers {
         return register.standingNow(node) == MemberRegister.Standing.REMOVED;
     }
 
-    private PeerStatusTable.PeerStatus ownStatus() {
-        // Read first: entries that are logged meanwhile may count twice, but none is missed.
-        long lastIndex = store.state().log().lastIndex();
-        MemberStatus status = replica.status();
-        StateFetcher.Progress progress = fetcher.progress();
-        return new PeerStatusTable.PeerStatus(
-                store.nodeId(),
-                http.get(),
-                status.role(),
-                status.commitIndex(),
-                status.appliedIndex(),
-                store.needsSpace(),
-                progress == null ? "" : progress.toString(),
-                syncs.p99Micros(),
-                options.profile().maxLevel(),
-                store.logRoom(),
-                lastIndex,
-                environment.wallMicros(),
-                ClusterView.BUILD,
-                MessageIds.NEWEST,
-                options.profile().limitsLevel(),
-                options.profile().certificates().get());
-    }
-
     /** Stops asking the other members. */
     void close() {
         joining.close();
         addresses.close();
-        statuses.close();
         time.close();
         expiryLevel.close();
-        leaderTransfer.close();
     }
 }

@@ -2,6 +2,7 @@ package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
+import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
@@ -21,13 +22,11 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.StoreListener;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.files.IncomingState;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreDirectory;
-import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,9 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -45,9 +42,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node of a cluster, for the life of its process. It owns the connections to the other nodes, their addresses, and
- * the positions of scans. When a checkpoint has been fetched, it closes its {@link ReplicatedStore}, installs the
- * checkpoint, and starts a new replica on the same connections.
+ * A node of a cluster, for the life of its process. It owns the connections to the other nodes, their addresses, the
+ * positions of scans, and the {@link ShardHost}. When a checkpoint has been fetched, a {@link ReplicaLoop} closes the
+ * replica, installs the checkpoint, and starts a new replica on the same connections.
  *
  * <p>That takes a second or two, during which requests are refused. Cursors and snapshots of the old store fail with
  * {@link Kind#CLOSED}. No request sees parts of both stores. Thread-safe.
@@ -55,7 +52,6 @@ import org.slf4j.LoggerFactory;
 public final class ClusterNode implements ServedStore {
 
     private static final Logger logger = LoggerFactory.getLogger(ClusterNode.class);
-    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ClusterOptions options;
     private final PeerAddressBook addresses;
@@ -64,14 +60,9 @@ public final class ClusterNode implements ServedStore {
     private final Environment environment;
     private final Executor coldReads;
     private final Consumer<String> onWaiting;
-    private final OwnedThread thread;
-    private final AtomicLong fetchedBytes = new AtomicLong();
-
-    /** The checkpoint that should replace the store, or null. */
-    private final AtomicReference<@Nullable IncomingState> fetched = new AtomicReference<>();
-
-    /** Why the store should be rebuilt, or null. */
-    private final AtomicReference<@Nullable String> rebuildReason = new AtomicReference<>();
+    private final NodeParts parts;
+    private final ShardHost host;
+    private final ReplicaLoop<RootReplica> loop;
 
     @GuardedBy("this")
     private final List<StoreListener> listeners = new ArrayList<>();
@@ -79,7 +70,7 @@ public final class ClusterNode implements ServedStore {
     private volatile String http = "";
     private volatile ClientQuestions.Answerer answerer = ClientQuestions.Answerer.NONE;
     private volatile @Nullable Port port;
-    private volatile ReplicatedStore replica;
+    private volatile RootReplica replica;
 
     /** The connections and their users. A rebuilt node is a new member, and gets a new port. */
     private record Port(RaftTransport transport, ScanCursors cursors, ClientQuestions clients) {}
@@ -102,6 +93,25 @@ public final class ClusterNode implements ServedStore {
             Executor coldReads,
             Consumer<String> onWaiting)
             throws IOException {
+        this(options, data, sizes, environment, coldReads, onWaiting, host -> {});
+    }
+
+    /**
+     * Starts a node, like the other constructor.
+     *
+     * @param setUp receives the host before the first replica starts, so that its listeners see each replica before it
+     *     leads. The host has no transport yet
+     */
+    @SuppressWarnings("exports")
+    public ClusterNode(
+            ClusterOptions options,
+            Path data,
+            StoreOptions sizes,
+            Environment environment,
+            Executor coldReads,
+            Consumer<String> onWaiting,
+            Consumer<ShardHost> setUp)
+            throws IOException {
         this.options = options;
         this.addresses = new PeerAddressBook(options.peers(), options.search(environment.random()));
         this.data = data.toAbsolutePath();
@@ -109,52 +119,88 @@ public final class ClusterNode implements ServedStore {
         this.environment = environment;
         this.coldReads = coldReads;
         this.onWaiting = onWaiting;
-        this.thread = new OwnedThread("varve-node-" + options.node(), this::run);
-        this.replica = open();
-        thread.start();
+        this.parts = new NodeParts(
+                options,
+                sizes,
+                environment,
+                Store.resources(this.data, sizes, environment),
+                new ShardDirectories(environment, this.data),
+                coldReads,
+                new AtomicLong());
+        if (options.forceNewCluster() && environment.files().exists(this.data.resolve(FileName.SHARDS))) {
+            throw new IOException(
+                    "--force-new-cluster cannot be used in a sharded cluster: this node's shards would stay"
+                            + " in the old one. Start it without the option, and bring back most of the nodes");
+        }
+        this.host = new ShardHost(parts);
+        setUp.accept(host);
+        this.loop = new ReplicaLoop<>(options, 0, new Root());
+        this.replica = loop.open();
+        loop.start();
     }
 
-    /** Starts a replica with the store in the directory. Rebuilds a damaged store if the options allow it. */
-    private ReplicatedStore open() throws IOException {
-        try {
-            return startReplica();
-        } catch (IOException | StoreException e) {
-            if (!options.rebuild() || !isDamage(e)) {
+    /** How the replica of the root starts. */
+    private final class Root implements ReplicaLoop.Source<RootReplica> {
+
+        @Override
+        public RootReplica start() throws IOException {
+            try {
+                return startReplica();
+            } catch (IOException | RuntimeException | Error e) {
+                closePort(); // A retry may have to search, which needs the port.
                 throw e;
             }
-            renew(String.valueOf(e.getMessage()));
-            return startReplica();
+        }
+
+        /** Replaces the store by that of a new member, but only once a node of the cluster has answered. */
+        @Override
+        public void renew(String reason) throws IOException {
+            logger.warn("giving up the store in {}; its node joins as a new member: {}", data, reason);
+            closePort();
+            try (ClusterDiscovery search = search(options.joining(), loop::isStopping)) {
+                // Does not listen: this node belongs to a cluster, and must not tell a founder otherwise.
+                StoreDirectory.renew(environment, data, search::search);
+            }
+        }
+
+        @Override
+        public void began(RootReplica next) {
+            synchronized (ClusterNode.this) {
+                listeners.forEach(next.store()::addListener);
+                replica = next;
+            }
         }
     }
 
-    private ReplicatedStore startReplica() throws IOException {
+    private RootReplica startReplica() throws IOException {
+        TransportSecurity security = options.credentials().security(environment.random());
+        Store store;
+        try (ClusterDiscovery search = search(options, () -> false)) {
+            store = Store.member(data, sizes, environment, search, parts.resources());
+        }
+        RaftTransport transport;
+        Users users;
         try {
-            TransportSecurity security = options.credentials().security(environment.random());
-            Store store;
-            try (ClusterDiscovery search = search(options, () -> false)) {
-                store = Store.member(data, sizes, environment, search);
+            if (store.state().shard() != 0) {
+                throw new IOException("the store in " + data + " is that of shard "
+                        + store.state().shard()
+                        + ": give the directory of the node with --data, which has the directory 'shards'");
             }
-            RaftTransport transport;
-            try {
-                transport = listen(store, security).child();
-            } catch (IOException | RuntimeException | Error e) {
-                store.close();
-                throw e;
-            }
-            return new ReplicatedStore(
-                    options,
-                    store,
-                    transport,
-                    addresses,
-                    coldReads,
-                    () -> http,
-                    this::fetched,
-                    this::failed,
-                    fetchedBytes);
+            users = new Users(store.state(), store.state().log().clock()::micros, coldReads);
+            transport = listen(store, security).child();
         } catch (IOException | RuntimeException | Error e) {
-            closePort(); // A retry may have to search, which needs the port.
+            store.close();
             throw e;
         }
+        RootReplica root = new RootReplica(parts, host, loop, store, transport, users, addresses, () -> http);
+        root.begin();
+        try {
+            host.began(root);
+        } catch (IOException | RuntimeException | Error e) {
+            root.close();
+            throw e;
+        }
+        return root;
     }
 
     private ClusterDiscovery search(ClusterOptions how, BooleanSupplier stopped) throws IOException {
@@ -195,7 +241,7 @@ public final class ClusterNode implements ServedStore {
                 environment.ticker());
         addresses.keepFresh(coldReads, transport::schedule);
         CursorQuestions questions = new CursorQuestions(
-                transport, () -> members().configuration(), () -> members().statuses(), environment.ticker());
+                transport, () -> peers().configuration(), () -> peers().statuses(), environment.ticker());
         ScanCursors cursors = new ScanCursors(store.nodeId(), environment, questions);
         questions.answer(cursors);
         port = new Port(
@@ -203,42 +249,19 @@ public final class ClusterNode implements ServedStore {
                 cursors,
                 new ClientQuestions(
                         transport,
-                        () -> members().others(),
-                        () -> members().statuses(),
+                        () -> peers().others(),
+                        () -> peers().statuses(),
                         question -> answerer.answer(question)));
+        host.listening(transport);
         return transport;
     }
 
+    /** Closes the port, and before that the shards, which use it. */
     private void closePort() {
+        host.close();
         Port open = port;
         if (open != null) {
             open.transport.close();
-        }
-    }
-
-    /** Called when the node has failed because of damage in the log. */
-    private @Nullable String failed(String why) {
-        return options.rebuild() ? rebuild(why) : "start it with --rebuild";
-    }
-
-    private static boolean isDamage(Exception failure) {
-        return switch (failure) {
-            case StoreException e ->
-                e.kind() == Kind.CORRUPTION
-                        && !(e.getCause() instanceof CorruptionException damage && damage.isUnreadable());
-            case CorruptionException ignored -> true; // The vote file is damaged.
-            case NoSuchFileException ignored -> true; // The vote file is missing.
-            default -> false;
-        };
-    }
-
-    /** Replaces the store by that of a new member, but only once a node of the cluster has answered. */
-    private void renew(String reason) throws IOException {
-        logger.warn("giving up the store in {}; its node joins as a new member: {}", data, reason);
-        closePort();
-        try (ClusterDiscovery search = search(options.joining(), thread::isStopping)) {
-            // Does not listen: this node belongs to a cluster, and must not tell a founder otherwise.
-            StoreDirectory.renew(environment, data, search::search);
         }
     }
 
@@ -250,79 +273,11 @@ public final class ClusterNode implements ServedStore {
      * @return null if the node will be rebuilt; otherwise why it must not be
      */
     public @Nullable String rebuild(String why) {
-        String refusal = members().indispensable();
-        if (refusal == null) {
-            rebuildReason.set(why);
-            thread.wake();
-        }
-        return refusal;
+        return loop.rebuild(why);
     }
 
-    private void fetched(IncomingState checkpoint) {
-        fetched.set(checkpoint);
-        thread.wake();
-    }
-
-    private void run() {
-        while (!thread.isStopping()) {
-            String why = rebuildReason.getAndSet(null);
-            IncomingState checkpoint = fetched.getAndSet(null);
-            if (why != null) {
-                replica.retire("the node is being rebuilt: " + why);
-                replica.close();
-                fetched.set(null); // The old store may have completed a checkpoint meanwhile.
-                reopen(why);
-            } else if (checkpoint != null) {
-                replica.retire("the node is restarting with a checkpoint of the leader, which takes a moment");
-                replica.close();
-                install(checkpoint);
-                reopen(null);
-            } else {
-                thread.await(Long.MAX_VALUE);
-            }
-        }
-    }
-
-    @SuppressWarnings("CatchingUnchecked") // After any error the node continues with its directory.
-    private void install(IncomingState checkpoint) {
-        try {
-            replica.install(checkpoint);
-        } catch (IOException | RuntimeException e) {
-            logger.error("cannot replace the store with the checkpoint", e);
-        }
-    }
-
-    /**
-     * Starts the next replica. Retries until it starts or the node is closed.
-     *
-     * @param why the reason to give up the store first, or null
-     */
-    @SuppressWarnings("CatchingUnchecked") // No caller could handle the failure of the only node.
-    private void reopen(@Nullable String why) {
-        String reason = why;
-        do {
-            try {
-                if (reason != null) {
-                    renew(reason);
-                    reason = null;
-                }
-                begin(open());
-                return;
-            } catch (IOException | RuntimeException | Error e) { // For example, too little memory or too few threads.
-                replica.retire("the node cannot be started again: " + e.getMessage());
-                logger.error("the node cannot be started again; retrying in a second", e);
-            }
-        } while (thread.pause(RETRY_NANOS));
-    }
-
-    /** Directs requests to a new replica. */
-    private synchronized void begin(ReplicatedStore next) {
-        listeners.forEach(next.store()::addListener);
-        replica = next;
-    }
-
-    private ClusterMembers members() {
-        return replica.members();
+    private GroupPeers peers() {
+        return replica.peers();
     }
 
     /** Returns the transport that owns the port. */
@@ -332,12 +287,17 @@ public final class ClusterNode implements ServedStore {
 
     /** Returns the number of bytes of checkpoints received over the network. */
     public long fetchedBytes() {
-        return fetchedBytes.get();
+        return parts.fetchedBytes().get();
     }
 
     @Override
     public Replica replica() {
         return replica;
+    }
+
+    @Override
+    public ShardHost shards() {
+        return host;
     }
 
     @Override
@@ -353,7 +313,7 @@ public final class ClusterNode implements ServedStore {
             Sender sender,
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback) {
-        ReplicatedStore current = replica;
+        RootReplica current = replica;
         if (!current.refuses(callback)) {
             current.members().change(change, name, sender, deadlineNanos, callback);
         }
@@ -361,7 +321,7 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public void stepAside() {
-        members().stepAside();
+        host.stepAside(replica);
     }
 
     @Override
@@ -376,7 +336,7 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public @Nullable String leader() {
-        return members().leaderAddress();
+        return replica.members().leaderAddress();
     }
 
     @Override
@@ -396,7 +356,8 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public @Nullable String unready() {
-        return replica.unready();
+        String why = replica.unready();
+        return why == null ? host.unready() : why;
     }
 
     @Override
@@ -406,9 +367,9 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public void close() {
-        thread.stop();
-        thread.join();
+        loop.stop();
         try {
+            host.close(); // First, because the shards need the root.
             replica.close();
         } finally {
             closePort();

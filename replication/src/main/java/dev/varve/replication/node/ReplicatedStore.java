@@ -14,7 +14,8 @@ import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.PeerAddressBook;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -25,8 +26,6 @@ import dev.varve.replication.transfer.ByteRate;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transfer.StateSender;
 import dev.varve.replication.transport.RaftTransport;
-import dev.varve.replication.users.ClusterUsers;
-import dev.varve.replication.users.ServedUsers;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
@@ -36,25 +35,30 @@ import dev.varve.storage.files.IncomingState;
 import dev.varve.storage.files.ShippedState;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogState;
+import dev.varve.storage.maintenance.StateSizes;
 import java.io.IOException;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replica of a cluster's node: a store, its Raft group, and the transfer and repair of its files.
- * {@link GroupRequests} has the writes and reads that all nodes share, {@link ClusterMembers} the members and who
- * leads. Its {@link ClusterNode} replaces it as a whole. Thread-safe.
+ * The replica of one Raft group on a node: a store, its member of the group, and the transfer and repair of its files.
+ * {@link GroupRequests} has the writes and reads that all nodes share, {@link GroupPeers} the members and who leads.
+ * The subclasses add what only the root or only a shard has. Its {@link ReplicaLoop} replaces it as a whole.
+ * Thread-safe.
  */
-final class ReplicatedStore implements Replica {
+abstract sealed class ReplicatedStore implements ShardReplica permits RootReplica, HostedReplica {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicatedStore.class);
 
@@ -67,58 +71,64 @@ final class ReplicatedStore implements Replica {
     /** The time in which the other nodes must say that they can read the level of a large write. */
     private static final long RAISE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private final ClusterOptions options;
+    private final NodeParts node;
+    private final ReplicaListeners listeners;
     private final Store store;
-    private final Executor blocking;
+    private final RaftTransport transport;
+    private final Role role;
+    private final Events events = new Events();
+    private final ChildLink link;
     private final RevisionWaits revisions;
     private final AppliedQuestions applied;
     private final ReplicaNode raft;
     private final StateSender sender;
     private final StateFetcher fetcher;
-    private final AtomicLong fetchedBytes;
-    private final ClusterMembers members;
+    private final GroupPeers peers;
     private final GroupRequests requests;
     private final CommandLevel commandLevel;
-    private final ClusterUsers users;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
 
     /** Why this replica accepts no more requests, or null. */
     private volatile @Nullable String retirement;
 
+    private volatile boolean closed;
+
     /**
-     * Starts a replica. It owns the store and the transport, even if the start fails.
+     * What the common parts need from a subclass before it exists.
      *
-     * @param book the known addresses of the other nodes
-     * @param coldReads runs reads of the sequencer that may wait for the disk
-     * @param http returns the node's address for clients; empty until it is known
-     * @param onFetched receives a checkpoint to {@link #install}. Called on a thread for which {@link #close} waits
-     * @param rebuilding called when the replica fails because of damage; never called during the start
-     * @param fetchedBytes counts the bytes of fetched checkpoints
+     * @param users returns the users whose rights count
+     * @param usersRevision returns the revision of the root up to which this node has them
+     * @param http returns the node's address for clients; empty if it is unknown, or of no concern to the group
+     * @param hindrance returns why the replica should not lead now, or empty
+     */
+    record Role(Supplier<Users> users, LongSupplier usersRevision, Supplier<String> http, Supplier<String> hindrance) {}
+
+    /**
+     * Creates a replica, which votes and follows from now on; {@link #begin} must follow. It owns the store and the
+     * transport, even if the start fails.
+     *
+     * @param loop replaces the replica when it has fetched a checkpoint, or has failed because of damage
      */
     ReplicatedStore(
-            ClusterOptions options,
-            Store store,
-            RaftTransport transport,
-            PeerAddressBook book,
-            Executor coldReads,
-            Supplier<String> http,
-            Consumer<IncomingState> onFetched,
-            ReplicaRepair.Rebuilding rebuilding,
-            AtomicLong fetchedBytes)
+            NodeParts node, ShardHost host, ReplicaLoop<?> loop, Store store, RaftTransport transport, Role role)
             throws IOException {
-        Environment environment = store.state().environment();
-        this.options = options;
+        ClusterOptions options = node.options();
+        Environment environment = node.environment();
+        Executor coldReads = node.blocking();
+        int shard = transport.shard();
+        this.node = node;
+        this.listeners = host.listeners();
         this.store = store;
-        this.blocking = coldReads;
-        this.fetchedBytes = fetchedBytes;
+        this.transport = transport;
+        this.role = role;
+        this.link = new ChildLink(store.state(), node, host, transport);
         this.revisions = new RevisionWaits(store::revision, environment.ticker(), transport::schedule);
         store.state()
                 .log()
                 .space()
                 .prepareFor(Math.max(
                         store.options().maxBatchBytes(), store.options().maxValueBytes()));
-        Events events = new Events();
         this.raft = ReplicaNode.start(
                 new ReplicaOptions(
                         transport.identity(),
@@ -131,7 +141,9 @@ final class ReplicatedStore implements Replica {
                 environment,
                 store,
                 events);
-        ByteRate catchUpRate = new ByteRate(environment.ticker(), options.catchUpBytesPerSecond());
+        raft.truncation().keepWhile(() -> host.keepsLogOf(shard));
+        ByteRate catchUpRate = node.resources()
+                .shared(ByteRate.class, () -> new ByteRate(environment.ticker(), options.catchUpBytesPerSecond()));
         this.sender =
                 new StateSender(raft, transport, coldReads, environment.ticker(), environment.random(), catchUpRate);
         this.fetcher = new StateFetcher(
@@ -140,11 +152,9 @@ final class ReplicatedStore implements Replica {
                 environment,
                 store.directory(),
                 2 * store.options().segmentBytes(),
-                fetchedBytes,
-                onFetched);
-        Users known = new Users(store.state(), store.state().log().clock()::micros, coldReads);
-        this.members =
-                new ClusterMembers(options, store, environment, transport, book, coldReads, raft, fetcher, known, http);
+                node.fetchedBytes(),
+                loop::fetched);
+        this.peers = new GroupPeers(node, store, transport, raft, fetcher, role);
         this.commandLevel = new CommandLevel(this::requireLevel, store.state()::clusterLevel);
         this.requests = new GroupRequests(
                 store,
@@ -152,39 +162,66 @@ final class ReplicatedStore implements Replica {
                 transport,
                 environment,
                 options.electionMillis(),
-                members::leader,
-                members.statuses()::newestMessage,
-                members.space(),
+                peers::leader,
+                // Also nodes without a replica forward to a shard. All nodes of a sharded cluster know its messages.
+                shard == 0 ? peers.statuses()::newestMessage : peer -> OptionalInt.of(MessageIds.SHARD_USERS),
+                peers.space(),
                 catchUpRate,
-                known,
+                role.users(),
+                role.usersRevision(),
                 options.profile().decoder(),
                 coldReads);
         requests.onRangeDelete(options.profile().observer()::deleted);
         requests.raiseLevelBy(
                 (level, callback) -> requireLevel(level, environment.ticker().nanos() + RAISE_NANOS, callback));
-        this.users = new ClusterUsers(
-                raft,
-                known,
-                requests,
-                transport,
-                members::leader,
-                members::others,
-                revisions::await,
-                environment.ticker());
-        this.applied = new AppliedQuestions(transport, members::others, environment.ticker());
+        this.applied = new AppliedQuestions(transport, peers::others, environment.ticker());
+        applied.answer(revisions::await);
         this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
-        this.repair = new ReplicaRepair(store, raft, transport, members::otherVoters, rebuilding, environment.ticker());
+        this.repair = new ReplicaRepair(store, raft, transport, peers::otherVoters, loop::failed, environment.ticker());
+    }
+
+    /** Lets the replica take its full part. Closes it if that fails. */
+    final void begin() {
         try {
+            listeners.started(this);
             events.begin();
             sender.start();
-            members.start(requests.overdue());
+            startRole();
+            peers.start();
             snapshots.start();
             repair.start();
+            link.start();
         } catch (RuntimeException | Error e) { // A retry needs the store.
-            raft.close();
+            closeParts();
             throw e;
         }
     }
+
+    /** Starts the regular tasks of the subclass. */
+    abstract void startRole();
+
+    /** Called when the members have changed. */
+    void changed(RaftConfiguration now) {}
+
+    /** Called when a node, perhaps this one, becomes leader. */
+    abstract void ledBy(String leader);
+
+    /**
+     * Called once for each term in which this node leads.
+     *
+     * @param previous the last leader that this replica knew, or null
+     */
+    void elected(long term, @Nullable String previous) {}
+
+    /**
+     * Called when this node leads in a term, and again after a failed transfer.
+     *
+     * @param then to be run when it may accept writes; not if the term ends before
+     */
+    abstract void leading(long term, Runnable then);
+
+    /** Stops the tasks of the subclass. */
+    void closeRole() {}
 
     /** Returns the memory for entries. Those in flight must fit, or Raft would refuse some after accepting others. */
     private static long logMemoryBytes(StoreOptions limits, long heapBytes) {
@@ -226,11 +263,16 @@ final class ReplicatedStore implements Replica {
         synchronized void begin() {
             begun = true;
             if (configuration != null) {
-                members.changed(configuration);
+                report(configuration);
             }
             if (term != 0) {
                 lead(term);
             }
+        }
+
+        private void report(RaftConfiguration now) {
+            peers.changed(now);
+            changed(now);
         }
 
         /** Accepts writes once cluster time is set, if this node still leads then. */
@@ -238,10 +280,10 @@ final class ReplicatedStore implements Replica {
         private void lead(long newTerm) {
             if (electedTerm != newTerm) {
                 electedTerm = newTerm;
-                options.profile().observer().elected(newTerm, previousLeader, raft.wasHandedOver(newTerm));
+                elected(newTerm, previousLeader);
             }
             int begin = ++begins;
-            members.leading(newTerm, () -> {
+            ReplicatedStore.this.leading(newTerm, () -> {
                 synchronized (this) {
                     if (term == newTerm && begins == begin) {
                         requests.leading(newTerm);
@@ -271,17 +313,18 @@ final class ReplicatedStore implements Replica {
             previousLeader = leader;
             leader = node;
             if (begun) {
-                members.ledBy(node);
+                ledBy(node);
+                peers.ledBy(node);
                 requests.ledBy(node);
             }
         }
 
         @Override
         public synchronized void members(RaftConfiguration now) {
-            logger.info("the members are {}", now);
+            logger.info("the members{} are {}", shard() == 0 ? "" : " of shard " + shard(), now);
             configuration = now;
             if (begun) {
-                members.changed(now);
+                report(now);
             }
         }
 
@@ -289,7 +332,7 @@ final class ReplicatedStore implements Replica {
         public void applied() {
             revisions.advanced();
             if (begun && fetcher.mayHaveLeftovers()) {
-                fetcher.removeLeftovers(blocking);
+                fetcher.removeLeftovers(node.blocking());
             }
         }
 
@@ -301,14 +344,38 @@ final class ReplicatedStore implements Replica {
         }
 
         @Override
+        public void split() throws IOException {
+            link.link(leads());
+        }
+
+        private synchronized boolean leads() {
+            return term != 0;
+        }
+
+        @Override
         public void failed(Throwable cause) {
-            logger.error("node '{}' has failed and must be restarted", options.node(), cause);
+            String part = shard() == 0 ? "" : "shard " + shard() + " on ";
+            logger.error(
+                    "{}node '{}' has failed and must be restarted",
+                    part,
+                    node.options().node(),
+                    cause);
         }
     }
 
     /** Refuses all further requests, because this replica is being replaced. */
     void retire(String reason) {
         retirement = reason;
+    }
+
+    /** Returns why this replica accepts no more requests, or null. */
+    @Nullable
+    String retirement() {
+        return retirement;
+    }
+
+    boolean isClosed() {
+        return closed;
     }
 
     /** Tells a callback why this replica accepts no more requests. Returns false if it does accept them. */
@@ -336,8 +403,155 @@ final class ReplicatedStore implements Replica {
         }
     }
 
-    ClusterMembers members() {
-        return members;
+    NodeParts node() {
+        return node;
+    }
+
+    ReplicaNode raft() {
+        return raft;
+    }
+
+    StateFetcher fetcher() {
+        return fetcher;
+    }
+
+    GroupPeers peers() {
+        return peers;
+    }
+
+    RevisionWaits revisions() {
+        return revisions;
+    }
+
+    @Override
+    public int shard() {
+        return transport.shard();
+    }
+
+    @Override
+    public RaftTransport transport() {
+        return transport;
+    }
+
+    @Override
+    public GroupRequests requests() {
+        return requests;
+    }
+
+    @Override
+    public @Nullable String leader() {
+        return peers.leader();
+    }
+
+    @Override
+    public long leadingTerm() {
+        return raft.leadingTerm();
+    }
+
+    /** Returns whether the replica is a new member of a shard that has got no data yet. */
+    boolean isEmpty() {
+        return shard() != 0 && store.state().appliedIndex() == 0;
+    }
+
+    @Override
+    public boolean isServing() {
+        return retirement == null
+                && !closed
+                && !isEmpty()
+                && raft.failure() == null
+                && raft.leader() != null
+                && !raft.waitsForSpace()
+                && fetcher.progress() == null
+                && peers.known().isMember()
+                && hasUsers();
+    }
+
+    @Override
+    public void flush(Consumer<@Nullable StoreException> callback) {
+        try {
+            node.blocking().execute(() -> callback.accept(flushNow()));
+        } catch (RejectedExecutionException e) {
+            callback.accept(new StoreException(StoreException.Kind.OVERLOADED, "the node is busy or stopping", e));
+        }
+    }
+
+    private @Nullable StoreException flushNow() {
+        try {
+            store.state().flush();
+            return null;
+        } catch (IOException | IllegalStateException e) { // The latter: the store has been closed.
+            return new StoreException(
+                    IoErrors.isDiskFull(e) ? StoreException.Kind.DISK_FULL : StoreException.Kind.IO,
+                    "cannot flush the store in " + store.directory() + ": " + e.getMessage(),
+                    e);
+        }
+    }
+
+    @Override
+    public @Nullable StoreException transferLeadership(@Nullable String successor) {
+        return successor == null
+                ? peers.leaderTransfer().toAny()
+                : raft.changes().transfer(successor);
+    }
+
+    /** See {@link ShardHost#report}. */
+    ReplicaReport report() {
+        String reason = retirement;
+        if (reason != null || closed) {
+            return ReplicaReport.closed(
+                    shard(), store.nodeId(), ReplicaReport.State.OPENING, reason == null ? "" : reason);
+        }
+        MemberStatus status = raft.status();
+        RaftConfiguration members = peers.configuration();
+        StateFetcher.Progress progress = fetcher.progress();
+        StateSizes.Space space = store.state().sizes().space();
+        Throwable failure = raft.failure();
+        String leader = raft.leader();
+        long leaderIndex = leader == null
+                ? Long.MAX_VALUE
+                : peers.statuses().leaderIndex(leader).orElse(Long.MAX_VALUE);
+        ReplicaReport.State state = ReplicaReport.State.RUNNING;
+        String trouble = store.state().pendingSplit() != null
+                ? "links the child of a split"
+                : role.hindrance().get();
+        if (failure != null) {
+            state = ReplicaReport.State.FAILED;
+            trouble = "has failed: " + failure.getMessage();
+        } else if (progress != null) {
+            state = ReplicaReport.State.FETCHING;
+            trouble = progress.toString();
+        } else if (isEmpty()) {
+            state = ReplicaReport.State.EMPTY;
+        } else if (raft.waitsForSpace() || store.needsSpace()) {
+            trouble = "has a full disk";
+        }
+        return new ReplicaReport(
+                shard(),
+                store.nodeId(),
+                state,
+                leader,
+                status.term(),
+                members.voters(),
+                members.learners(),
+                !members.oldVoters().isEmpty(),
+                status.commitIndex(),
+                status.appliedIndex(),
+                isServing() && (leadingTerm() != 0 || status.appliedIndex() >= leaderIndex),
+                space.fileBytes(),
+                space.liveBytes(),
+                usableBytes(),
+                progress == null ? 0 : progress.bytes(),
+                progress == null ? 0 : progress.totalBytes(),
+                trouble);
+    }
+
+    private long usableBytes() {
+        try {
+            return node.resources().roomBytes();
+        } catch (IOException e) {
+            logger.warn("cannot read the free space of {}", store.directory(), e);
+            return 0;
+        }
     }
 
     @Override
@@ -436,43 +650,34 @@ final class ReplicatedStore implements Replica {
     }
 
     @Override
-    public void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        if (!refuses(callback)) {
-            members.requireLevel(level, deadlineNanos, callback);
-        }
-    }
-
-    ServedUsers users() {
-        return users;
-    }
-
-    @Override
     public long lag() {
-        return members.lag();
+        return peers.lag();
     }
 
-    /** See {@link ServedStore#unready}. */
-    @Nullable
-    String unready() {
-        return retirement == null ? members.unready() : retirement;
-    }
-
-    ClusterView view() {
-        return members.view(
-                new ClusterView.CatchUp(fetcher.progress() != null, fetchedBytes.get(), sender.sentBytes()));
+    ClusterView.CatchUp catchUp() {
+        return new ClusterView.CatchUp(
+                fetcher.progress() != null, node.fetchedBytes().get(), sender.sentBytes());
     }
 
     void close() {
-        members.stepAside();
+        peers.stepAside();
+        closeParts();
+    }
+
+    private void closeParts() {
+        closed = true;
         requests.close();
         revisions.close();
         applied.close();
-        members.close();
+        closeRole();
+        peers.close();
         fetcher.close();
         sender.close();
         repair.close();
         snapshots.close();
         store.state().log().waitNoLonger();
+        link.close();
         raft.close();
+        listeners.ended(this);
     }
 }

@@ -16,8 +16,16 @@ import org.jspecify.annotations.Nullable;
 /** A node as a server sees it: its users, its members, its status, and its {@link #replica}. Thread-safe. */
 public interface ServedStore extends AutoCloseable {
 
-    /** Returns the current replica. A request fetches it once. It refuses requests after it has been replaced. */
+    /**
+     * Returns the current replica, which is the root's if there are shards. A request fetches it once. It refuses
+     * requests after it has been replaced.
+     */
     Replica replica();
+
+    /** Returns the host of this node's shards, also while the cluster has none. Returns null on a single server. */
+    default @Nullable ShardHost shards() {
+        return null;
+    }
 
     /** Registers a listener for measurements of the store, until this is closed. */
     void addListener(StoreListener listener);
@@ -42,8 +50,8 @@ public interface ServedStore extends AutoCloseable {
     }
 
     /**
-     * Transfers leadership away from this node if it leads, and returns when it follows the new leader. Returns without
-     * one if none takes over within some seconds.
+     * Transfers the leadership of all groups away from this node, and returns when it follows the new leaders. Returns
+     * without one if none takes over within some seconds.
      */
     void stepAside();
 

@@ -2,7 +2,6 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
 import dev.varve.storage.StoreException;
@@ -10,7 +9,9 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.Segment;
+import java.util.Collection;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -25,10 +26,10 @@ public final class GroupChanges {
      */
     private static final int ATTEMPTS = 10;
 
-    private final NodeImpl node;
+    private final RaftNode node;
     private final Log log;
 
-    GroupChanges(NodeImpl node, Log log) {
+    GroupChanges(RaftNode node, Log log) {
         this.node = node;
         this.log = log;
     }
@@ -103,6 +104,40 @@ public final class GroupChanges {
             callback.accept(notLeading());
         } else {
             change(without(now, name), callback);
+        }
+    }
+
+    /**
+     * Changes the voters by one joint consensus, and removes all learners. New voters are first brought up to date.
+     *
+     * @param expected the present voters. If they are other ones by now, nothing is changed
+     * @param wanted must include this node, and no learner
+     * @param begun run if a new voter is being brought up to date; see {@link #admit}
+     * @param callback receives null once the change is committed, or why it is not
+     */
+    public void setVoters(
+            Collection<String> expected,
+            Collection<String> wanted,
+            Runnable begun,
+            Consumer<@Nullable StoreException> callback) {
+        Configuration next =
+                new Configuration(wanted.stream().map(RaftSettings::peer).toList());
+        node.getOptions().setCatchupMargin(catchUpMargin());
+        StoreException refusal = node.<@Nullable StoreException>exclusively(() -> {
+            RaftConfiguration now = members();
+            if (now == null) {
+                return notLeading();
+            }
+            if (!Set.copyOf(now.voters()).equals(Set.copyOf(expected))) {
+                return new StoreException(Kind.OVERLOADED, "another membership change came first; nothing was changed");
+            }
+            node.changePeers(next, status -> callback.accept(failure(status)));
+            return null;
+        });
+        if (refusal != null) {
+            callback.accept(refusal);
+        } else if (!expected.containsAll(wanted)) {
+            begun.run();
         }
     }
 

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ public final class LogTruncation {
     private volatile @Nullable ReplayStart sent;
 
     private volatile boolean closed;
+    private volatile BooleanSupplier needed = () -> false;
 
     /** @param pool runs tasks that may block */
     LogTruncation(
@@ -88,9 +90,14 @@ public final class LogTruncation {
         return fetched != null && state.log().firstIndex() <= fetched.appliedIndex() ? fetched : state.lastCheckpoint();
     }
 
+    /** Keeps the whole log while a condition holds, unless the disk fills up. The condition must not block. */
+    public void keepWhile(BooleanSupplier condition) {
+        needed = condition;
+    }
+
     /** Called when entries of this size have been applied. */
     void applied(long bytes) {
-        if (retention.exceededBy(bytes)) {
+        if (retention.exceededBy(bytes) && !needed.getAsBoolean()) {
             // On the pool: a checkpoint needs the thread that applies entries, on which this runs.
             pool.execute(this::truncate);
         }

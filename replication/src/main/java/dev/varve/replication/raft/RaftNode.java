@@ -23,6 +23,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +45,10 @@ import org.jspecify.annotations.Nullable;
 final class RaftNode extends NodeImpl {
 
     /** JRaft has no public method that restarts the election timer. This one does it, if it gets the current term. */
-    private static final Method STEP_DOWN = stepDownMethod();
+    private static final Method STEP_DOWN = method("increaseTermTo", long.class, Status.class);
+
+    /** Begins an election as its timer would. It is called with the lock of the node, and releases it. */
+    private static final Method PRE_VOTE = method("preVote");
 
     /** JRaft has no public method that returns a leader's replicators either. */
     private static final Field REPLICATORS = replicatorsField();
@@ -64,9 +68,9 @@ final class RaftNode extends NodeImpl {
         this.quietSinceNanos = ticker.nanos();
     }
 
-    private static Method stepDownMethod() {
+    private static Method method(String name, Class<?>... parameters) {
         try {
-            Method method = NodeImpl.class.getDeclaredMethod("increaseTermTo", long.class, Status.class);
+            Method method = NodeImpl.class.getDeclaredMethod(name, parameters);
             method.setAccessible(true);
             return method;
         } catch (NoSuchMethodException e) {
@@ -135,6 +139,30 @@ final class RaftNode extends NodeImpl {
             }
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException("cannot restart the election timer", e);
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    /** Asks for pre-votes now, if this node is a follower without a leader. May wait for the lock and for the disk. */
+    void stand() {
+        writeLock.lock();
+        if (getNodeState() != State.STATE_FOLLOWER || getLeaderId() != null) {
+            writeLock.unlock();
+            return;
+        }
+        try {
+            PRE_VOTE.invoke(this);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot stand for election", e);
+        }
+    }
+
+    /** Computes something while the role and the members of this node cannot change. */
+    <T extends @Nullable Object> T exclusively(Supplier<T> task) {
+        writeLock.lock();
+        try {
+            return task.get();
         } finally {
             writeLock.unlock();
         }

@@ -5,6 +5,9 @@ import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.util.Utils;
+import com.alipay.sofa.jraft.util.concurrent.DefaultFixedThreadsExecutorGroupFactory;
+import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
 import java.util.List;
 
 /** The settings of JRaft for a member. Everything is synced, and memory use is bounded. */
@@ -34,6 +37,24 @@ final class RaftSettings {
     private static final int CATCH_UP_MARGIN_MIN = 8;
 
     private static final int RPC_THREADS = 6;
+
+    /**
+     * The places in each of the four queues of a shard's node: half of JRaft's default, since they are allocated at
+     * once. A full queue blocks the node, so they must outlast a link or a flush.
+     */
+    private static final int SHARD_QUEUE = 8192;
+
+    /** The threads that process the answers to the entries of all shards. They start at their first use. */
+    private static final class ShardSenders {
+        static final FixedThreadsExecutorGroup GROUP =
+                DefaultFixedThreadsExecutorGroupFactory.INSTANCE.newExecutorGroup(
+                        Utils.APPEND_ENTRIES_THREADS_SEND,
+                        "varve-shard-send-",
+                        Utils.MAX_APPEND_ENTRIES_TASKS_PER_THREAD,
+                        true);
+
+        private ShardSenders() {}
+    }
 
     private RaftSettings() {}
 
@@ -95,6 +116,22 @@ final class RaftSettings {
         all.setRpcDefaultTimeout(4 * options.electionMillis());
         all.setRpcProcessorThreadPoolSize(RPC_THREADS);
         // Timers are not shared: see NodeTimers.
+        if (parts.transport().shard() != 0) {
+            shareThreads(all);
+        }
         return all;
+    }
+
+    /** Shards share with each other what never waits for a full disk. They share nothing of that with the root. */
+    private static void shareThreads(NodeOptions shard) {
+        shard.setSharedTimerPool(true);
+        shard.setSharedStepDownTimer(true);
+        shard.setAppendEntriesExecutors(ShardSenders.GROUP);
+        shard.getRaftOptions().setDisruptorBufferSize(SHARD_QUEUE);
+    }
+
+    /** Returns JRaft's name of a group. That of the root is the name of the cluster. */
+    static String group(String cluster, int shard) {
+        return shard == 0 ? cluster : cluster + "-" + shard;
     }
 }

@@ -1,6 +1,5 @@
 package dev.varve.replication.raft;
 
-import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.entity.EnumOutter;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
@@ -65,6 +64,9 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** Grace period in which truncated entries stay readable, for readers that JRaft had already sent there. */
     private static final int TRUNCATED_MILLIS = 1000;
+
+    /** Pause between two requests for pre-votes, while the other members of a new group are still starting. */
+    private static final int STAND_MILLIS = 20;
 
     static {
         // JRaft keeps up to 256 buffers of up to 4 MiB in each thread that creates messages. The heap is smaller.
@@ -136,6 +138,14 @@ public final class ReplicaNode implements AutoCloseable {
         /** The leader no longer has the entries that this node needs. Called repeatedly while this is so. */
         void behind();
 
+        /**
+         * The store is halted at a {@linkplain StateMachine#pendingSplit split}, and must link its child. May block.
+         * After a failure for lack of space it is called again.
+         */
+        default void split() throws IOException {
+            throw new IOException("this member cannot link the child of a split");
+        }
+
         /** The node has failed and must be restarted. */
         void failed(Throwable cause);
     }
@@ -189,7 +199,12 @@ public final class ReplicaNode implements AutoCloseable {
         LogRetention retention = new LogRetention(
                 retentionBytes(), state.log(), state.lastCheckpoint().appliedIndex());
         this.self = RaftSettings.peer(store.nodeId());
-        this.node = new RaftNode(options.identity().cluster(), self, state.log(), vote, environment.ticker());
+        this.node = new RaftNode(
+                RaftSettings.group(options.identity().cluster(), transport.shard()),
+                self,
+                state.log(),
+                vote,
+                environment.ticker());
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
@@ -242,9 +257,9 @@ public final class ReplicaNode implements AutoCloseable {
     }
 
     private void begin() throws IOException {
+        RaftAddresses.add(self.getEndpoint());
         registerProcessors();
         transport.onDisconnect(this::disconnected);
-        NodeManager.getInstance().addAddress(self.getEndpoint());
         NodeOptions settings = RaftSettings.of(
                 options,
                 new RaftParts(
@@ -335,6 +350,24 @@ public final class ReplicaNode implements AutoCloseable {
         transport.handle(new PingRequestProcessor(Runnable::run));
     }
 
+    /**
+     * Stands for election without waiting for a timeout, for a group that has never had a leader. It asks again and
+     * again for pre-votes, which raise no term, until there is a leader or the timers of all members have had their
+     * turn.
+     */
+    public void standForElection() {
+        stand(2 * options.electionMillis() / STAND_MILLIS);
+    }
+
+    private void stand(int attempts) {
+        if (attempts > 0 && !closed.get() && leader.name() == null) {
+            onPool(() -> {
+                node.stand();
+                transport.schedule(() -> stand(attempts - 1), STAND_MILLIS);
+            });
+        }
+    }
+
     /** Returns whether the leader of the term before this one asked this node to take over. */
     public boolean wasHandedOver(long term) {
         return handedOverTerm == term;
@@ -397,6 +430,11 @@ public final class ReplicaNode implements AutoCloseable {
         }
 
         @Override
+        public void split() throws IOException {
+            listener.split();
+        }
+
+        @Override
         public void failed(Throwable cause) {
             failure = failure == null ? cause : failure;
             listener.failed(failure);
@@ -430,6 +468,7 @@ public final class ReplicaNode implements AutoCloseable {
             FrameEncoder jump = new FrameEncoder(0);
             // A part may become void. So it cannot log a jump of the clock, and keeps the time of the entry before it.
             long time = part == WriteParts.NONE ? state.log().clock().stamp(jump, writes.isEmpty()) : stampedMicros;
+            time = Math.max(time, stampedMicros); // The clock may have slowed down while it was being read.
             stampedMicros = time;
             if (jump.frames() > 0) {
                 proposal.whenApplied(state.log().clock()::jumpLogged);
@@ -445,6 +484,19 @@ public final class ReplicaNode implements AutoCloseable {
         } finally {
             stamping.unlock();
         }
+    }
+
+    /** Proposes an entry that holds only the time. It makes the parts of an open large write void. */
+    public void logTime(long term) {
+        propose(term, List.of(), new EntryCallback() {
+            @Override
+            public void applied(long firstRevision) {}
+
+            @Override
+            public void failed(ProposalException failure) {
+                // The next entry has the time, too.
+            }
+        });
     }
 
     /** See {@link ReadIndex#await}. */
@@ -557,7 +609,7 @@ public final class ReplicaNode implements AutoCloseable {
         }
         storage.shutdown();
         appends.destroy();
-        NodeManager.getInstance().removeAddress(self.getEndpoint());
+        RaftAddresses.remove(self.getEndpoint());
         transport.close();
         votes.cancel();
         closeQuietly(vote);

@@ -59,6 +59,9 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         /** Entries with this many bytes were applied. */
         void applied(long bytes);
 
+        /** The store is halted at a split. Links the child; after a failure for lack of space it is called again. */
+        void split() throws IOException;
+
         /** The node has failed and must be reopened. */
         void failed(Throwable cause);
     }
@@ -105,6 +108,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 if (committed.done() != null) {
                     committed.done().run(Status.OK());
                 }
+                passSplit();
             }
             // The bytes may cause a checkpoint, which is not possible within a large write.
             long bytes = state.isWithinWrite() ? 0 : unreportedBytes;
@@ -131,8 +135,26 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         return writes;
     }
 
+    /** Waits until the child is linked, if the last applied entry is a split. */
+    private void passSplit() throws IOException {
+        for (boolean logged = false; state.pendingSplit() != null; logged = true) {
+            try {
+                listener.split();
+            } catch (IOException e) {
+                if (!IoErrors.isDiskFull(e)) {
+                    throw e;
+                }
+                if (!logged) {
+                    logger.warn("the disk is full; the split continues when there is space: {}", e.getMessage());
+                }
+                storage.awaitSpace(e);
+            }
+        }
+    }
+
     /** Applies the entries that JRaft does not pass to a state machine: its own, without client writes. */
     private void applyThrough(long index) throws IOException {
+        passSplit(); // The store may have been opened at a split.
         for (long next = state.appliedIndex() + 1; next <= index; next++) {
             LogEntry entry = log.entry(next);
             if (entry == null) {

@@ -274,7 +274,8 @@ public final class VarveLogStorage implements LogStorage {
         }
     }
 
-    private void awaitSpace(IOException reason) throws IOException {
+    /** Pauses before another attempt on a full disk. Throws the reason if the node is stopping. */
+    void awaitSpace(IOException reason) throws IOException {
         lock.lock();
         try {
             long left = TimeUnit.MILLISECONDS.toNanos(SPACE_POLL_MILLIS);

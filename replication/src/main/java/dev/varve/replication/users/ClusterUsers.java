@@ -6,7 +6,6 @@ import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.GroupRequests;
-import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.UserCodec;
@@ -45,6 +44,7 @@ public final class ClusterUsers implements ServedUsers {
     private final Supplier<@Nullable String> leader;
     private final Supplier<List<String>> others;
     private final Applied applied;
+    private final Shards shards;
     private final Ticker ticker;
     private final ReplicaNode replica;
 
@@ -55,6 +55,12 @@ public final class ClusterUsers implements ServedUsers {
     @FunctionalInterface
     public interface Applied {
         void await(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+    }
+
+    /** Waits until all shards have a change; see {@link UserSpread#await}. */
+    @FunctionalInterface
+    public interface Shards {
+        void await(long revision, long timeoutMillis, Runnable then);
     }
 
     /**
@@ -70,6 +76,7 @@ public final class ClusterUsers implements ServedUsers {
             Supplier<@Nullable String> leader,
             Supplier<List<String>> others,
             Applied applied,
+            Shards shards,
             Ticker ticker) {
         this.users = users;
         this.writer = new UserWriter(users, requests::decide);
@@ -78,10 +85,10 @@ public final class ClusterUsers implements ServedUsers {
         this.leader = leader;
         this.others = others;
         this.applied = applied;
+        this.shards = shards;
         this.ticker = ticker;
         this.replica = replica;
         transport.handle(MessageIds.USERS, this::asked);
-        transport.handle(MessageIds.APPLIED, this::askedWhetherApplied);
     }
 
     @Override
@@ -142,7 +149,13 @@ public final class ClusterUsers implements ServedUsers {
     private void decide(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         requests.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) {
-                writer.change(change, sender, callback);
+                writer.change(change, sender, outcome -> {
+                    if (outcome.failure() != null || outcome.refusal() != null) {
+                        callback.accept(outcome);
+                    } else {
+                        shards.await(outcome.revision(), spreadMillis(deadlineNanos), () -> callback.accept(outcome));
+                    }
+                });
             } else {
                 callback.accept(UserOutcome.failed(failure));
             }
@@ -154,7 +167,7 @@ public final class ClusterUsers implements ServedUsers {
      * them at once. A node that takes too long is not waited for: the change is made all the same.
      */
     private void spread(long revision, long deadlineNanos, Runnable then) {
-        int millis = (int) Math.max(1, Math.min(SPREAD_MILLIS, leftMillis(deadlineNanos) / 2));
+        int millis = spreadMillis(deadlineNanos);
         byte[] question = new BodyWriter(12).i64(revision).i32(millis).bytes();
         List<String> reached = others.get().stream().filter(transport::connect).toList();
         CallFuture[] answers = new CallFuture[reached.size() + 1];
@@ -168,12 +181,8 @@ public final class ClusterUsers implements ServedUsers {
         var _ = CompletableFuture.allOf(answers).whenComplete((nothing, failure) -> then.run());
     }
 
-    private void askedWhetherApplied(String from, byte[] body, CallHandler.Reply reply) {
-        BodyReader in = new BodyReader(body);
-        applied.await(
-                in.i64(),
-                after(in.i32()),
-                late -> reply.answer(new BodyWriter(1).u8(late == null ? 1 : 0).bytes()));
+    private int spreadMillis(long deadlineNanos) {
+        return Math.clamp(leftMillis(deadlineNanos) / 2, 1, (int) SPREAD_MILLIS);
     }
 
     private long after(long millis) {

@@ -63,14 +63,28 @@ public final class ClusterTime {
         return jumpTo(state, wallMicros);
     }
 
-    private static long jumpTo(StateMachine state, long wallMicros) {
-        long before = 0;
+    /**
+     * Jumps to the time of the root on the leader of a shard, if that is later. The root has judged the wall clocks, so
+     * no jump is too long. May read from disk.
+     *
+     * @return by how much it has jumped, in microseconds
+     */
+    public static long follow(StateMachine state, long rootMicros) {
+        return state.log().clock().jump(jumpedMicros(state), rootMicros);
+    }
+
+    private static long jumpedMicros(StateMachine state) {
         try {
             StateMachine.Found row = state.get(Frames.SYSTEM, TimeJumps.key(), Long.MAX_VALUE, false);
-            before = row == null ? 0 : TimeJumps.sum(row.value());
+            return row == null ? 0 : TimeJumps.sum(row.value());
         } catch (IOException e) {
             logger.warn("cannot read how far cluster time has jumped; requests may be remembered for less time", e);
+            return 0;
         }
+    }
+
+    private static long jumpTo(StateMachine state, long wallMicros) {
+        long before = jumpedMicros(state);
         long now = state.log().clock().micros();
         boolean wrong = now > WRONG_MICROS && wallMicros - now > WRONG_MICROS; // A new cluster begins in 1970.
         if (wrong) {

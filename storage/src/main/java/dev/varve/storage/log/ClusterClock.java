@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A follower adds the time elapsed since it got the last entry to the time of that entry. A leader or a single
  * server {@linkplain #lead leads} the time: it goes on from its time as a follower, may {@linkplain #jump jump} forward
- * at the beginning, and then counts elapsed time alone.
+ * at the beginning, and then counts elapsed time alone. The leader of a shard also jumps later, and may
+ * {@linkplain #slowDown slow down}, to stay near the time of the root.
  *
  * <p>Thread-safe.
  */
@@ -25,8 +26,16 @@ public final class ClusterClock {
      * @param micros cluster time
      * @param nanos elapsed time then, on the ticker
      * @param jumpedMicros the sum of all jumps so far, or {@link #UNKNOWN}
+     * @param slow whether the clock loses one part in {@link #SLOW_PARTS} from then on
      */
-    private record Point(long micros, long nanos, long jumpedMicros) {}
+    private record Point(long micros, long nanos, long jumpedMicros, boolean slow) {
+
+        Point(long micros, long nanos, long jumpedMicros) {
+            this(micros, nanos, jumpedMicros, false);
+        }
+    }
+
+    private static final long SLOW_PARTS = 1000;
 
     private static final long UNKNOWN = -1;
 
@@ -40,6 +49,9 @@ public final class ClusterClock {
 
     /** Where this node jumped, until an entry of the log has the new sum of all jumps. */
     private volatile @Nullable Point unlogged;
+
+    /** The sum of all jumps in the last entry that got one. */
+    private volatile long stampedJumpsMicros = UNKNOWN;
 
     /** @param lastLoggedMicros the time of the last entry in the log */
     public ClusterClock(Ticker ticker, long lastLoggedMicros) {
@@ -64,7 +76,8 @@ public final class ClusterClock {
     }
 
     private static long micros(Point from, long nanos) {
-        return from.micros + TimeUnit.NANOSECONDS.toMicros(nanos - from.nanos);
+        long elapsed = TimeUnit.NANOSECONDS.toMicros(nanos - from.nanos);
+        return from.micros + (from.slow ? elapsed - elapsed / SLOW_PARTS : elapsed);
     }
 
     /** Records the time of the last entry in the log of a member, which has just got it. */
@@ -101,6 +114,19 @@ public final class ClusterClock {
         return jump;
     }
 
+    /** Lets the clock run a thousandth slower, or at its usual speed again. Does nothing on a follower. */
+    public synchronized void slowDown(boolean slow) {
+        Point leading = led;
+        if (leading != null && leading.slow != slow) {
+            long nanos = ticker.elapsedNanos();
+            Point from = new Point(micros(leading, nanos), nanos, leading.jumpedMicros, slow);
+            if (leading.equals(unlogged)) {
+                unlogged = from;
+            }
+            led = from;
+        }
+    }
+
     /** Follows the time of the log again. */
     public synchronized void follow() {
         led = null;
@@ -117,14 +143,20 @@ public final class ClusterClock {
         Point now = now();
         if (unlogged != null && now.equals(unlogged)) {
             TimeJumps.add(frames, first, now.jumpedMicros);
+            stampedJumpsMicros = now.jumpedMicros;
         }
         return micros(now, ticker.elapsedNanos());
     }
 
-    /** Called when the log has an entry with the sum of all jumps for good. */
+    /** Called when the log has an entry with the sum of all jumps for good. A jump since its stamp stays due. */
     public void jumpLogged() {
         if (unlogged != null) {
-            unlogged = null;
+            synchronized (this) {
+                Point due = unlogged;
+                if (due != null && due.jumpedMicros == stampedJumpsMicros) {
+                    unlogged = null;
+                }
+            }
         }
     }
 }

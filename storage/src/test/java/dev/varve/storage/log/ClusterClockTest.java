@@ -95,6 +95,38 @@ class ClusterClockTest {
     }
 
     @Test
+    void aJumpAfterTheStampOfAnEntryIsLoggedByTheNextOne() throws IOException {
+        ClusterClock clock = new ClusterClock(machine, NOON);
+        clock.lead();
+        clock.jump(0, NOON + 10);
+        assertThat(stampedJumps(clock)).isEqualTo(10);
+
+        clock.jump(0, NOON + HOUR);
+        clock.jumpLogged();
+
+        assertThat(stampedJumps(clock)).isEqualTo(HOUR);
+    }
+
+    @Test
+    void aSlowLeaderLosesAThousandthAndKeepsItsUnloggedJump() throws IOException {
+        ClusterClock clock = new ClusterClock(machine, NOON);
+        clock.slowDown(true);
+        machine.pass(1000);
+        assertThat(clock.micros()).as("a follower").isEqualTo(NOON + 1000);
+        clock.lead();
+        clock.jump(0, NOON + HOUR);
+
+        clock.slowDown(true);
+        machine.pass(5000);
+        assertThat(clock.micros()).isEqualTo(NOON + HOUR + 4995);
+        clock.slowDown(false);
+        machine.pass(5000);
+
+        assertThat(clock.micros()).isEqualTo(NOON + HOUR + 9995);
+        assertThat(stampedJumps(clock)).isEqualTo(HOUR - 1000);
+    }
+
+    @Test
     void aJumpThatWasNotLoggedIsForgottenWithTheLeadership() {
         ClusterClock clock = new ClusterClock(machine, NOON);
         assertThat(clock.jump(0, NOON + HOUR)).as("a follower never jumps").isZero();

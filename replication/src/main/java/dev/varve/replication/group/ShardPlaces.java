@@ -1,0 +1,18 @@
+package dev.varve.replication.group;
+
+import java.util.List;
+
+/** The shards of a cluster and their nodes, as far as this node knows. Called on any thread; must not block. */
+public interface ShardPlaces {
+
+    /** Returns the ids of all shards, without the root. That includes the child of a split that is under way. */
+    List<Integer> shards();
+
+    /** Returns the nodes that have a replica of a shard, or are about to get one. */
+    List<String> nodes(int shard);
+
+    /** Returns whether no node may join the cluster now, because shards are being enabled. */
+    default boolean holdsJoins() {
+        return false;
+    }
+}

@@ -1,0 +1,254 @@
+package dev.varve.replication.node;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.members.LevelRequests;
+import dev.varve.replication.members.MemberRegister;
+import dev.varve.replication.members.PeerStatusTable;
+import dev.varve.replication.members.ShardStatuses;
+import dev.varve.replication.members.ShardTime;
+import dev.varve.replication.members.VoterChange;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.users.ShardUsers;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.io.Ticker;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The replica of a shard. It takes the time, the users and the level from its node's root. Only orders change its
+ * members. Thread-safe.
+ */
+final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group {
+
+    private static final Logger logger = LoggerFactory.getLogger(HostedReplica.class);
+    private static final long LOOK_MILLIS = 500;
+
+    private final RootView root;
+    private final Ticker ticker;
+    private final ShardUsers users;
+    private final ShardTime time;
+    private final LevelRequests levels;
+    private final VoterChange voters;
+    private final int parent;
+    private final AtomicBoolean looking = new AtomicBoolean();
+
+    /** The highest level that this replica has proposed, so that the row never falls. */
+    @GuardedBy("levels")
+    private int proposedLevel;
+
+    private volatile PeerStatusTable.@Nullable PeerStatus recentStatus;
+    private volatile boolean hadLeader;
+
+    /**
+     * Creates the replica; see {@link ReplicatedStore}.
+     *
+     * @param users the users of the store
+     */
+    HostedReplica(
+            NodeParts node,
+            ShardHost host,
+            ReplicaLoop<?> loop,
+            Store store,
+            RaftTransport transport,
+            RootView root,
+            ShardUsers users)
+            throws IOException {
+        super(
+                node,
+                host,
+                loop,
+                store,
+                transport,
+                new Role(root::known, root::revision, () -> "", () -> lack(root, users)));
+        this.root = root;
+        this.ticker = node.environment().ticker();
+        this.users = users;
+        this.time = new ShardTime(raft(), transport, root::micros, this::mayDecide);
+        this.levels = new LevelRequests(
+                transport, this::level, node.options().profile().maxLevel(), this::leader, this::copyLevel);
+        this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
+        this.parent = parentOf(store.state());
+        users.answer(transport, requests(), () -> leadingTerm() != 0);
+    }
+
+    private static int parentOf(StateMachine state) {
+        try {
+            StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(state.shard()), Long.MAX_VALUE, false);
+            return row == null
+                    ? Descriptor.NO_PARENT
+                    : Descriptor.decode(row.value()).parent();
+        } catch (IOException | IllegalArgumentException e) {
+            logger.warn("cannot read the descriptor of shard {}", state.shard(), e);
+            return Descriptor.NO_PARENT;
+        }
+    }
+
+    /** Returns what the node lacks in order to decide commands of the shard, or empty. */
+    private static String lack(RootView root, ShardUsers users) {
+        if (!root.hasTime()) {
+            return "waits for the time of the root";
+        }
+        return users.areKnown() ? "" : "waits for the users of the root";
+    }
+
+    private boolean mayDecide() {
+        return lack(root, users).isEmpty();
+    }
+
+    @Override
+    void startRole() {
+        transport().repeat(this::isClosed, LOOK_MILLIS, () -> node().blocking().execute(this::look));
+    }
+
+    private void look() {
+        if (isClosed() || !looking.compareAndSet(false, true)) {
+            return;
+        }
+        try {
+            recentStatus = peers().ownStatus();
+            users.look();
+            time.look();
+            if (leadingTerm() != 0 && !mayDecide()) {
+                peers().leaderTransfer().toUnhindered("this node " + lack(root, users));
+            }
+        } finally {
+            looking.set(false);
+        }
+    }
+
+    @Override
+    void ledBy(String node) {
+        hadLeader = true;
+    }
+
+    @Override
+    void leading(long term, Runnable then) {
+        hadLeader = true;
+        others().forEach(statuses()::ask); // The leader soon needs to know the space on their disks.
+        time.begin(term, then);
+    }
+
+    /**
+     * Returns whether this replica is a child of a shard, and has not seen a leader. A majority of the parent may then
+     * have yet to apply the split.
+     */
+    boolean awaitsLinksOf(int shard) {
+        return parent == shard
+                && !hadLeader
+                && leader() == null
+                && peers().known().isMember();
+    }
+
+    /** Lets this replica stand for election without waiting for a timeout. */
+    void stand() {
+        raft().standForElection();
+    }
+
+    /** Starts to fetch a checkpoint from a node, unless this replica has data. Never blocks. */
+    void fill(String from) {
+        if (isEmpty()) {
+            fetcher().behind(from);
+        }
+    }
+
+    @Override
+    public boolean isCurrent(Consistency consistency) {
+        return super.isCurrent(consistency) && !isEmpty() && users.areKnown();
+    }
+
+    @Override
+    public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        if (isEmpty()) {
+            callback.accept(new StoreException(
+                    StoreException.Kind.NO_LEADER, "this node has not fetched the data of shard " + shard() + " yet"));
+        } else {
+            super.awaitCurrent(consistency, deadlineNanos, thenUsers(deadlineNanos, callback));
+        }
+    }
+
+    @Override
+    public void awaitRevision(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        super.awaitRevision(revision, deadlineNanos, thenUsers(deadlineNanos, callback));
+    }
+
+    private Consumer<@Nullable StoreException> thenUsers(
+            long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        return failure -> {
+            if (failure == null) {
+                users.await(deadlineNanos, callback);
+            } else {
+                callback.accept(failure);
+            }
+        };
+    }
+
+    @Override
+    public void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        if (!refuses(callback)) {
+            levels.require(level, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos()), callback);
+        }
+    }
+
+    /** Has the root raise the level, and copies its row. Called on the leader of the shard. */
+    private void copyLevel(int level, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
+        root.replica().requireLevel(level, ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis), failure -> {
+            if (failure != null) {
+                callback.accept(failure);
+                return;
+            }
+            synchronized (levels) {
+                proposedLevel = Math.max(proposedLevel, Math.max(level, level()));
+                MemberRegister.write(
+                        raft(),
+                        leadingTerm(),
+                        ClusterLevel.row(proposedLevel),
+                        "the level of shard " + shard() + " was not raised: ",
+                        callback);
+            }
+        });
+    }
+
+    @Override
+    public long usersRevision() {
+        return users.revision();
+    }
+
+    @Override
+    public boolean hasUsers() {
+        return users.areKnown();
+    }
+
+    @Override
+    public void changeMembers(List<String> expected, List<String> wanted, Consumer<@Nullable StoreException> callback) {
+        if (!refuses(callback)) {
+            voters.change(expected, wanted, callback);
+        }
+    }
+
+    @Override
+    public List<String> others() {
+        return peers().others();
+    }
+
+    @Override
+    public PeerStatusTable statuses() {
+        return peers().statuses();
+    }
+
+    @Override
+    public PeerStatusTable.@Nullable PeerStatus recentStatus() {
+        return recentStatus;
+    }
+}

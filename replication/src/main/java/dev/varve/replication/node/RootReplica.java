@@ -1,0 +1,130 @@
+package dev.varve.replication.node;
+
+import dev.varve.commands.users.Users;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.PeerAddressBook;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.users.ClusterUsers;
+import dev.varve.replication.users.ServedUsers;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.RaftConfiguration;
+import java.io.IOException;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replica of the root, which is the only group of an unsharded cluster. It has the {@link ClusterMembers}, the
+ * users, the level and the time of the cluster. Thread-safe.
+ */
+final class RootReplica extends ReplicatedStore {
+
+    private final ClusterMembers members;
+    private final ClusterUsers users;
+
+    /**
+     * Creates the replica; see {@link ReplicatedStore}.
+     *
+     * @param known the users of the store
+     * @param book the known addresses of the other nodes
+     * @param http returns the node's address for clients; empty until it is known
+     */
+    RootReplica(
+            NodeParts node,
+            ShardHost host,
+            ReplicaLoop<?> loop,
+            Store store,
+            RaftTransport transport,
+            Users known,
+            PeerAddressBook book,
+            Supplier<String> http)
+            throws IOException {
+        super(node, host, loop, store, transport, new Role(() -> known, store::revision, http, () -> ""));
+        this.members = new ClusterMembers(
+                node, store, transport, book, raft(), fetcher(), peers(), known, host.places(), http);
+        this.users = new ClusterUsers(
+                raft(),
+                known,
+                requests(),
+                transport,
+                peers()::leader,
+                peers()::others,
+                revisions()::await,
+                host::awaitUsers,
+                node.environment().ticker());
+    }
+
+    @Override
+    void startRole() {
+        members.start(overdue());
+    }
+
+    @Override
+    void changed(RaftConfiguration now) {
+        members.changed(now);
+    }
+
+    @Override
+    void ledBy(String node) {
+        members.ledBy();
+    }
+
+    @Override
+    void elected(long term, @Nullable String previous) {
+        node().options().profile().observer().elected(term, previous, raft().wasHandedOver(term));
+    }
+
+    @Override
+    void leading(long term, Runnable then) {
+        members.leading(term, then);
+    }
+
+    @Override
+    void closeRole() {
+        members.close();
+    }
+
+    @Override
+    public void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        if (!refuses(callback)) {
+            members.requireLevel(level, deadlineNanos, callback);
+        }
+    }
+
+    @Override
+    public long usersRevision() {
+        return 0;
+    }
+
+    @Override
+    public boolean hasUsers() {
+        return true;
+    }
+
+    @Override
+    public void changeMembers(List<String> expected, List<String> wanted, Consumer<@Nullable StoreException> callback) {
+        callback.accept(new StoreException(
+                StoreException.Kind.INVALID_ARGUMENT, "the members of the root are changed by 'varve cluster'"));
+    }
+
+    ClusterMembers members() {
+        return members;
+    }
+
+    ServedUsers users() {
+        return users;
+    }
+
+    /** See {@link ServedStore#unready}. */
+    @Nullable
+    String unready() {
+        String retirement = retirement();
+        return retirement == null ? members.unready() : retirement;
+    }
+
+    ClusterView view() {
+        return members.view(catchUp());
+    }
+}

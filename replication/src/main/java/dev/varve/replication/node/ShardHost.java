@@ -1,0 +1,482 @@
+package dev.varve.replication.node;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.members.ShardStatuses;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.transport.CallHandler;
+import dev.varve.replication.transport.Envelope;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.users.UserSpread;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.OwnedThread;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the replicas of the shards that have a directory on this node. A replica begins when its parent applies a split,
+ * or by {@link #create}, and ends by {@link #delete}. No message of Raft creates one. The host of an unsharded cluster
+ * has no thread or file, and sends nothing. Thread-safe.
+ */
+public final class ShardHost {
+
+    /** Stands for a shard in {@link #transport}, and addresses a node itself. */
+    public static final int NODE = 0;
+
+    private static final Logger logger = LoggerFactory.getLogger(ShardHost.class);
+
+    private final NodeParts node;
+    private final ReplicaListeners listeners = new ReplicaListeners();
+
+    /** Entries are added under the monitor, and removed under {@link #orders}. */
+    private final Map<Integer, HostedShard> shards = new ConcurrentHashMap<>();
+
+    /** Held while a replica is created or deleted. Taken before the monitor. */
+    private final Object orders = new Object();
+
+    @GuardedBy("this")
+    private final Map<Integer, CallHandler> handlers = new HashMap<>();
+
+    private final Places places = new Places();
+    private volatile @Nullable Port port;
+
+    /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
+    private volatile @Nullable RootView root;
+
+    /** Whether the tasks of a sharded node run on the present port. Written under the monitor. */
+    private volatile boolean sharded;
+
+    /** Whether the node was sharded when its root started. A node that applies the first split is ready already. */
+    private volatile boolean startedSharded;
+
+    /** Learns of the replicas on this node, also of the root. Is called by one thread at a time, and must not block. */
+    public interface Listener {
+
+        /** A replica starts. It decides no command before this returns. Handlers on its transport end with it. */
+        void started(ShardReplica replica);
+
+        /** A replica has been closed. Another one of the same shard may follow. */
+        void ended(ShardReplica replica);
+    }
+
+    /** All that ends with the port of the node. */
+    private record Port(
+            RaftTransport transport, Map<Integer, RaftTransport> callers, ShardStatuses statuses, UserSpread users) {}
+
+    ShardHost(NodeParts node) {
+        this.node = node;
+    }
+
+    /** Returns the name of this node. */
+    public String node() {
+        return node.options().node();
+    }
+
+    /** Returns whether this node has applied the split that enables shards, or has a replica of a shard. */
+    public boolean isSharded() {
+        return sharded;
+    }
+
+    /** Returns whether this node is sharded, and has got the present time from the root's leader since its start. */
+    public boolean hasTime() {
+        RootView view = root;
+        return view != null && view.hasTime();
+    }
+
+    /** Returns the replica of a shard, or of the root for 0. Returns null if none runs on this node now. */
+    public @Nullable ShardReplica replica(int shard) {
+        if (shard == 0) {
+            RootReplica replica = rootReplica();
+            return replica == null || replica.retirement() != null ? null : replica;
+        }
+        HostedShard hosted = shards.get(shard);
+        return hosted == null ? null : hosted.replica();
+    }
+
+    private @Nullable RootReplica rootReplica() {
+        RootView view = root;
+        return view == null ? null : view.replica();
+    }
+
+    /** Returns the replicas of shards that run on this node now, without the root. */
+    public List<ShardReplica> replicas() {
+        return List.copyOf(running());
+    }
+
+    private List<HostedReplica> running() {
+        List<HostedReplica> running = new ArrayList<>();
+        for (HostedShard hosted : shards.values()) {
+            HostedReplica replica = hosted.replica();
+            if (replica != null) {
+                running.add(replica);
+            }
+        }
+        return running;
+    }
+
+    /** Adds a listener, and tells it of the replicas that run already. */
+    public void listen(Listener listener) {
+        listeners.add(listener);
+    }
+
+    /**
+     * Returns a transport that calls a shard on any node, or with {@link #NODE} that node itself. It may be replaced
+     * later, so callers must not keep it.
+     */
+    public RaftTransport transport(int shard) {
+        Port open = Objects.requireNonNull(port, "the node has no port yet");
+        RaftTransport known = open.callers.get(shard);
+        return known != null
+                ? known
+                : open.callers.computeIfAbsent(shard, id -> open.transport.calling(Envelope.of(id)));
+    }
+
+    /** Registers the handler for calls to this {@linkplain #NODE node itself}, as long as the node runs. */
+    public synchronized void handle(int number, CallHandler handler) {
+        handlers.put(number, handler);
+        Port open = port;
+        if (open != null) {
+            open.transport.handle(number, handler);
+        }
+    }
+
+    /** Sets who knows the shards of the cluster. Until then the host knows only those on this node. */
+    public void use(ShardPlaces catalogue) {
+        places.catalogue = catalogue;
+    }
+
+    /** Returns whether this node is adding another one to the root. None begins while the catalogue holds joins. */
+    public boolean admitsNode() {
+        RootReplica replica = rootReplica();
+        return replica != null && replica.members().isAdmitting();
+    }
+
+    /** Returns whether this node has or had a replica of a shard. If so, no split links one. Waits for the disk. */
+    public boolean isLinked(int shard) throws IOException {
+        return node.directories().wasLinked(shard);
+    }
+
+    /**
+     * Returns the state of a shard's replica, or of the root for 0; null if this node has none. May wait for the disk,
+     * and for the lock of the Raft node.
+     */
+    public @Nullable ReplicaReport report(int shard) {
+        if (shard == 0) {
+            RootReplica replica = rootReplica();
+            return replica == null ? null : replica.report();
+        }
+        HostedShard hosted = shards.get(shard);
+        return hosted == null ? null : hosted.report();
+    }
+
+    /** Returns the {@link #report} of each shard on this node, by ascending ids and without the root. */
+    public List<ReplicaReport> reports() {
+        return shards.entrySet().stream()
+                .sorted(Map.Entry.comparingByKey())
+                .map(each -> each.getValue().report())
+                .toList();
+    }
+
+    /**
+     * Creates a replica as a new member, unless this node has one. A replica without data then fetches a checkpoint,
+     * and {@link #report} shows its progress. It takes part in its group once the leader has added it. May be repeated,
+     * also with another node. Never blocks.
+     *
+     * @param from another node with a replica of the shard, at best its leader
+     * @param callback receives null once the replica exists and starts to fetch, or why it does not
+     */
+    public void create(int shard, String from, Consumer<@Nullable StoreException> callback) {
+        order(shard, "create", callback, view -> {
+            if (!sharded) {
+                throw new StoreException(
+                        Kind.NO_LEADER, "node '" + node() + "' has not seen yet that shards are enabled");
+            }
+            if (from.equals(node())) {
+                throw new StoreException(Kind.INVALID_ARGUMENT, "a replica must fetch its data from another node");
+            }
+            if (!shards.containsKey(shard) && !node.directories().has(shard)) {
+                long incarnation = view.replica().store().incarnation();
+                logger.info("created {} for shard {}", node.directories().create(shard, node(), incarnation), shard);
+            }
+            HostedShard hosted = start(shard, false);
+            if (hosted != null) {
+                hosted.fill(from);
+            }
+        });
+    }
+
+    /**
+     * Closes a replica and deletes its files, if this node has one. The caller must know from the shard's leader that
+     * the member is not in the group. After a crash the replica is whole or gone. Never blocks.
+     *
+     * @param member the member that the caller means, as in the {@link #report}. Another one is not deleted
+     * @param callback receives null once the node has no replica of the shard, or why it may still have one
+     */
+    public void delete(int shard, String member, Consumer<@Nullable StoreException> callback) {
+        order(shard, "delete", callback, view -> {
+            HostedShard hosted = shards.get(shard);
+            if (hosted == null) {
+                return;
+            }
+            requireDeletable(shard, hosted, member);
+            try {
+                hosted.close();
+                requireDeletable(shard, hosted, member); // A store that was being opened has shown its member.
+                node.directories().delete(shard);
+                logger.info("deleted the replica of shard {}", shard);
+            } finally {
+                shards.remove(shard);
+                start(shard, false); // Only if it is still there.
+            }
+        });
+    }
+
+    private void requireDeletable(int shard, HostedShard hosted, String member) {
+        HostedReplica replica = hosted.replica();
+        if (!hosted.member().equals(member) || (replica != null && replica.leadingTerm() != 0)) {
+            throw new StoreException(
+                    Kind.INVALID_ARGUMENT,
+                    "the replica of shard " + shard + " on node '" + node() + "' was not deleted: "
+                            + (hosted.member().equals(member)
+                                    ? "it leads the shard"
+                                    : "it is member '" + hosted.member() + "', not '" + member + "'"));
+        }
+    }
+
+    private interface Order {
+        void run(RootView root) throws IOException;
+    }
+
+    private void order(int shard, String verb, Consumer<@Nullable StoreException> callback, Order order) {
+        try {
+            node.blocking().execute(() -> callback.accept(carryOut(shard, verb, order)));
+        } catch (RejectedExecutionException e) {
+            callback.accept(new StoreException(Kind.OVERLOADED, "node '" + node() + "' is busy or stopping", e));
+        }
+    }
+
+    private @Nullable StoreException carryOut(int shard, String verb, Order order) {
+        synchronized (orders) {
+            RootView view = root;
+            if (shard <= 0) {
+                return new StoreException(Kind.INVALID_ARGUMENT, "the id of a shard must be positive, but is " + shard);
+            }
+            if (view == null) {
+                return new StoreException(Kind.CLOSED, "node '" + node() + "' is starting or stopping");
+            }
+            try {
+                order.run(view);
+                return null;
+            } catch (StoreException e) {
+                return e;
+            } catch (IOException e) {
+                return new StoreException(
+                        IoErrors.isDiskFull(e) ? Kind.DISK_FULL : Kind.IO,
+                        "node '" + node() + "' cannot " + verb + " its replica of shard " + shard + ": "
+                                + IoErrors.describe(e),
+                        e);
+            }
+        }
+    }
+
+    // ------------------------------------------------------------------------------------- for the node and its
+    // replicas
+
+    /** Called when the node has opened its port. */
+    synchronized void listening(RaftTransport network) {
+        RaftTransport transport = network.serving(Envelope.NODE);
+        handlers.forEach(transport::handle);
+        port = new Port(
+                transport,
+                new ConcurrentHashMap<>(),
+                new ShardStatuses(transport, this::running),
+                new UserSpread(places, this::transport, this::usersRevisionOfLeader));
+    }
+
+    private long usersRevisionOfLeader() {
+        RootReplica replica = rootReplica();
+        return replica == null || replica.leadingTerm() == 0
+                ? 0
+                : replica.users().known().table().revision();
+    }
+
+    /** Called when a replica of the root has started. Opens the shards in the directory, each on its own thread. */
+    synchronized void began(RootReplica replica) throws IOException {
+        RootView view = root;
+        if (view != null) {
+            view.replace(replica);
+        } else {
+            root = new RootView(replica);
+        }
+        boolean splitBefore = replica.store().state().isSharded();
+        List<Integer> found = node.directories().list();
+        if (view == null) {
+            startedSharded = splitBefore || !found.isEmpty();
+        }
+        if (splitBefore || !found.isEmpty()) {
+            beSharded();
+        }
+        for (int shard : found) {
+            start(shard, false);
+        }
+    }
+
+    /** Called when a replica has passed a split. Starts the child, if this node has it. */
+    synchronized void split(int child, boolean stands) {
+        try {
+            beSharded();
+            start(child, stands);
+        } catch (IOException e) { // The parent can go on. The order to create the replica starts it later.
+            logger.error("cannot start the replica of shard {}", child, e);
+        }
+    }
+
+    @GuardedBy("this")
+    private void beSharded() {
+        Port open = port;
+        RootView view = root;
+        if (!sharded && open != null && view != null) {
+            sharded = true;
+            open.transport.schedule(
+                    () -> {
+                        view.askForTime(open.transport);
+                        open.statuses.start();
+                        open.users.start(open.transport);
+                    },
+                    0);
+        }
+    }
+
+    /** Runs the replica of a shard, unless it runs already. Returns null if this node has none, or is not running. */
+    private synchronized @Nullable HostedShard start(int shard, boolean stands) throws IOException {
+        Port open = port;
+        RootView view = root;
+        HostedShard hosted = shards.get(shard);
+        if (hosted == null && open != null && view != null && node.directories().has(shard)) {
+            hosted = new HostedShard(shard, stands, node, this, open.transport, view, open.statuses);
+            hosted.loop().start();
+            shards.put(shard, hosted);
+        }
+        return hosted;
+    }
+
+    ReplicaListeners listeners() {
+        return listeners;
+    }
+
+    ShardPlaces places() {
+        return places;
+    }
+
+    /** Returns whether a replica must keep its log, because other nodes may still need a split in it. */
+    boolean keepsLogOf(int shard) {
+        return !shards.isEmpty() && running().stream().anyMatch(child -> child.awaitsLinksOf(shard));
+    }
+
+    /** See {@link UserSpread#await}. */
+    void awaitUsers(long revision, long timeoutMillis, Runnable then) {
+        Port open = port;
+        if (sharded && open != null) {
+            open.users.await(revision, timeoutMillis, then);
+        } else {
+            then.run();
+        }
+    }
+
+    /** Returns why this node is not ready although its root is, or null. */
+    @Nullable
+    String unready() {
+        return startedSharded && !hasTime() ? "the node waits for the leader of the root to tell the time" : null;
+    }
+
+    /** Hands over all groups that this node leads, side by side, and waits for that. */
+    void stepAside(ReplicatedStore rootReplica) {
+        List<Runnable> transfers = running().stream()
+                .filter(replica -> replica.leadingTerm() != 0)
+                .<Runnable>map(replica -> replica.peers()::stepAside)
+                .toList();
+        sideBySide(transfers, rootReplica.peers()::stepAside);
+    }
+
+    /** Closes all shards. They start again with the next root. */
+    void close() {
+        synchronized (orders) {
+            synchronized (this) {
+                root = null;
+                sharded = false;
+            }
+            sideBySide(
+                    shards.values().stream()
+                            .<Runnable>map(hosted -> hosted::close)
+                            .toList(),
+                    () -> {});
+            shards.clear();
+            Port open = port;
+            if (open != null) {
+                open.transport.close();
+            }
+        }
+    }
+
+    private void sideBySide(List<Runnable> tasks, Runnable own) {
+        List<OwnedThread> threads = tasks.stream()
+                .map(task -> new OwnedThread("varve-shard-stop-" + node(), task))
+                .toList();
+        try {
+            threads.forEach(OwnedThread::start);
+            own.run();
+        } finally {
+            threads.forEach(OwnedThread::join);
+        }
+    }
+
+    /** The catalogue, or else the replicas on this node. */
+    private final class Places implements ShardPlaces {
+
+        private volatile @Nullable ShardPlaces catalogue;
+
+        @Override
+        public List<Integer> shards() {
+            ShardPlaces known = catalogue;
+            return known != null
+                    ? known.shards()
+                    : shards.keySet().stream().sorted().toList();
+        }
+
+        @Override
+        public List<String> nodes(int shard) {
+            ShardPlaces known = catalogue;
+            if (known != null) {
+                return known.nodes(shard);
+            }
+            HostedShard hosted = shards.get(shard);
+            HostedReplica replica = hosted == null ? null : hosted.replica();
+            return replica == null
+                    ? List.of()
+                    : Stream.concat(
+                                    replica.peers().configuration().voters().stream(),
+                                    replica.peers().configuration().learners().stream())
+                            .map(MessageIds::node)
+                            .toList();
+        }
+
+        @Override
+        public boolean holdsJoins() {
+            ShardPlaces known = catalogue;
+            return known != null && known.holdsJoins();
+        }
+    }
+}
