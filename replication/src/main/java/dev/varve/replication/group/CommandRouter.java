@@ -386,11 +386,6 @@ public final class CommandRouter {
         this.slots = new ForwardingSlots(session, SLOTS);
     }
 
-    /** Creates the only router of a node. */
-    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes) {
-        this(ways, ticker, session, heapBytes, new Room(() -> false));
-    }
-
     /** Submits a command; see {@link Replica#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         Routed routed = new Routed(command, deadlineNanos, callback);

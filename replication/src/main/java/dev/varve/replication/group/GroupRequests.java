@@ -6,6 +6,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerLimits;
+import dev.varve.commands.SequencerMemory;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.StoredState;
 import dev.varve.commands.SystemRows;
@@ -28,6 +29,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.OptionalInt;
@@ -123,13 +125,20 @@ public final class GroupRequests {
         this.overdue = OverdueKeys.ofMember(store);
         StoredState state = new StoredState(store, users, overdue);
         this.counts = state.counts();
-        this.sequencer = new WriteSequencer(state, GroupRequests::refuse, coldReads, SequencerLimits.defaults());
+        NodeResources resources = store.state().resources();
+        SequencerMemory memory =
+                resources.shared(SequencerMemory.class, () -> new SequencerMemory(state, SequencerLimits.defaults()));
+        this.sequencer = new WriteSequencer(state, GroupRequests::refuse, coldReads, memory);
         this.rounds = rounds(false);
         this.leaseRounds = rounds(true);
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.router = new CommandRouter(
-                new Ways(), environment.ticker(), environment.random().nextLong(), environment.heapBytes());
+                new Ways(),
+                environment.ticker(),
+                environment.random().nextLong(),
+                environment.heapBytes(),
+                resources.shared(CommandRouter.Room.class, () -> new CommandRouter.Room(resources::isShared)));
         TimeRounds time = new TimeRounds(
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
@@ -352,5 +361,8 @@ public final class GroupRequests {
         rounds.close();
         leaseRounds.close();
         timeRounds.close();
+        decisions.end();
+        sequencer.leave();
+        counts.clear();
     }
 }

@@ -80,11 +80,6 @@ final class LogRetention {
         logs.count.incrementAndGet();
     }
 
-    /** Creates the retention of a node's only log. */
-    LogRetention(long retentionBytes, Log log, long checkpointIndex) {
-        this(retentionBytes, log, checkpointIndex, new Logs());
-    }
-
     /**
      * Returns the default for the retained size: a part of the disk space that the store could use.
      *

@@ -108,16 +108,21 @@ public final class LogTruncation {
      * truncates only behind the one before. Must be called regularly.
      */
     void look() {
-        if (state.logRoom() < LEAST_ROOM_BYTES && keepsSegments()) {
+        if (state.log().space().room() < LEAST_ROOM_BYTES && keepsSegments()) {
             if (!state.log().archives().delaysTruncation()) { // A further checkpoint would free nothing.
                 pool.execute(this::truncate);
             }
             if (storage.waitsForSpace() && !node.isLeader(false)) {
                 storage.release(state.lastCheckpoint().appliedIndex() + 1);
             }
-        } else if (storage.isReleased()) {
+        } else if (storage.isReleased() || isDueForOthers()) {
             pool.execute(this::truncate);
         }
+    }
+
+    /** Returns whether the growth of the node's other logs makes a checkpoint due. */
+    private boolean isDueForOthers() {
+        return !state.isWithinWrite() && !needed.getAsBoolean() && retention.exceededByOthers();
     }
 
     /** Returns whether segments older than the last checkpoint are kept for followers. */
@@ -163,5 +168,6 @@ public final class LogTruncation {
     /** Does not retry any more. */
     void close() {
         closed = true;
+        retention.close();
     }
 }

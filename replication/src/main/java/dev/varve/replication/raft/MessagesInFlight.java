@@ -37,11 +37,6 @@ final class MessagesInFlight {
         limit.accept(most);
     }
 
-    /** Creates the limit of a node's only replica. */
-    MessagesInFlight(int most, long heapBytes, IntConsumer limit) {
-        this(most, heapBytes, new EntryMemory().join(), limit);
-    }
-
     /** Takes note of an entry that is about to be sent. */
     synchronized void saw(int entryBytes) {
         int senders = memory.saw(entryBytes);

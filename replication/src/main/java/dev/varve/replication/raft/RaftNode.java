@@ -10,9 +10,14 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
+import com.alipay.sofa.jraft.storage.LogManager;
+import com.alipay.sofa.jraft.storage.impl.LogManagerImpl;
+import com.alipay.sofa.jraft.util.RpcFactoryHelper;
+import com.alipay.sofa.jraft.util.SegmentList;
 import com.alipay.sofa.jraft.util.ThreadId;
 import com.google.protobuf.Message;
 import dev.varve.storage.io.Ticker;
@@ -51,8 +56,14 @@ final class RaftNode extends NodeImpl {
     private static final Method PRE_VOTE = method("preVote");
 
     /** JRaft has no public method that returns a leader's replicators either. */
-    private static final Field REPLICATORS = replicatorsField();
+    private static final Field REPLICATORS = field(NodeImpl.class, "replicatorGroup");
 
+    /** Nor does it tell how much memory its entries take. */
+    private static final Field LOG_MANAGER = field(NodeImpl.class, "logManager");
+
+    private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");
+
+    private final EntryMemory.Part memory;
     private final Log log;
     private final VoteFile vote;
     private final Ticker ticker;
@@ -60,8 +71,9 @@ final class RaftNode extends NodeImpl {
     /** When a leader's message last arrived, or the election timer was last restarted by this class. */
     private volatile long quietSinceNanos;
 
-    RaftNode(String group, PeerId self, Log log, VoteFile vote, Ticker ticker) {
+    RaftNode(String group, PeerId self, Log log, VoteFile vote, Ticker ticker, EntryMemory.Part memory) {
         super(group, self);
+        this.memory = memory;
         this.log = log;
         this.vote = vote;
         this.ticker = ticker;
@@ -78,9 +90,9 @@ final class RaftNode extends NodeImpl {
         }
     }
 
-    private static Field replicatorsField() {
+    private static Field field(Class<?> type, String name) {
         try {
-            Field field = NodeImpl.class.getDeclaredField("replicatorGroup");
+            Field field = type.getDeclaredField(name);
             field.setAccessible(true);
             return field;
         } catch (NoSuchFieldException e) {
@@ -90,14 +102,10 @@ final class RaftNode extends NodeImpl {
 
     /** Returns the other voters and the learners. The list is empty unless this node leads. */
     List<CommitNotices.Follower> followers() {
-        try {
-            return ((ReplicatorGroup) REPLICATORS.get(this))
-                    .listReplicators().stream()
-                            .<CommitNotices.Follower>map(Replicated::new)
-                            .toList();
-        } catch (IllegalAccessException e) {
-            throw new LinkageError("this version of JRaft is not supported", e);
-        }
+        return ((ReplicatorGroup) read(REPLICATORS, this))
+                .listReplicators().stream()
+                        .<CommitNotices.Follower>map(Replicated::new)
+                        .toList();
     }
 
     private record Replicated(ThreadId replicator) implements CommitNotices.Follower {
@@ -120,7 +128,45 @@ final class RaftNode extends NodeImpl {
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         quietSinceNanos = ticker.nanos();
+        if (request.getEntriesCount() > 0 && memory.exceeds(getRaftOptions().getMaxLogsInMemoryBytes()) && drains()) {
+            // JRaft answers the same at its own limit. The leader sends the entries again.
+            return RpcFactoryHelper.responseFactory()
+                    .newResponse(
+                            AppendEntriesResponse.getDefaultInstance(),
+                            RaftError.EBUSY,
+                            "the node's memory for entries is full");
+        }
         return super.handleAppendEntriesRequest(request, done);
+    }
+
+    /**
+     * Returns whether entries in memory wait for this node's disk, or are committed and wait to be applied. Any others
+     * may need further entries before they can be committed, so these must not be refused.
+     */
+    private boolean drains() {
+        try {
+            return logManager().getLastLogIndex() > log.durableIndex()
+                    || getLastCommittedIndex() > getLastAppliedLogIndex();
+        } catch (IllegalStateException e) { // JRaft has no indexes once it stops.
+            return false;
+        }
+    }
+
+    /** Returns the size of the entries that JRaft holds until they are durable and applied. Needs {@link #init}. */
+    long unappliedBytes() {
+        return ((SegmentList<?>) read(ENTRIES, logManager())).estimatedBytes();
+    }
+
+    private LogManager logManager() {
+        return (LogManager) read(LOG_MANAGER, this);
+    }
+
+    private static Object read(Field field, Object owner) {
+        try {
+            return field.get(owner);
+        } catch (IllegalAccessException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
     }
 
     /**

@@ -22,7 +22,8 @@ import java.util.function.Supplier;
  * @param vote its term and vote
  * @param checkpoint returns the checkpoint that is JRaft's last snapshot
  * @param onBehind called when the leader no longer has the entries that this node needs
- * @param heapBytes the memory budget of the replica
+ * @param heapBytes the memory budget of the node
+ * @param memory the replica's part of it
  */
 public record RaftParts(
         RaftTransport transport,
@@ -30,13 +31,14 @@ public record RaftParts(
         VoteFile vote,
         Supplier<ReplayStart> checkpoint,
         Runnable onBehind,
-        long heapBytes)
+        long heapBytes,
+        EntryMemory.Part memory)
         implements JRaftServiceFactory, TransportSource {
 
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
         log.onEntry(new MessagesInFlight(
-                options.getMaxReplicatorInflightMsgs(), heapBytes, options::setMaxReplicatorInflightMsgs)::saw);
+                options.getMaxReplicatorInflightMsgs(), heapBytes, memory, options::setMaxReplicatorInflightMsgs)::saw);
         return log;
     }
 

@@ -4,6 +4,7 @@ import com.alipay.sofa.jraft.entity.LogEntry;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +16,7 @@ final class RecentEntries {
     /** Approximate memory of an entry besides its data. */
     private static final int ENTRY_BYTES = 200;
 
-    private final long capacityBytes;
+    private final LongSupplier capacityBytes;
 
     /** Invariant: contains exactly the indexes from {@code first} to {@code next - 1}. */
     @GuardedBy("this")
@@ -46,8 +47,8 @@ final class RecentEntries {
         return entry.getData() == null ? 0 : entry.getData().remaining();
     }
 
-    /** @param capacityBytes size of the cache; 0 disables it */
-    RecentEntries(long capacityBytes) {
+    /** @param capacityBytes returns the size of the cache, which may change; 0 disables it */
+    RecentEntries(LongSupplier capacityBytes) {
         this.capacityBytes = capacityBytes;
     }
 
@@ -64,11 +65,16 @@ final class RecentEntries {
             first = index;
         }
         next = index + 1;
-        boolean tooLarge = dataBytes(entry) > Math.max(0, capacityBytes - ENTRY_BYTES);
+        boolean tooLarge = dataBytes(entry) > Math.max(0, capacityBytes.getAsLong() - ENTRY_BYTES);
         Recent recent = new Recent(tooLarge ? null : entry, entry.getId().getTerm(), position);
         entries.put(index, recent);
         bytes += recent.bytes();
-        while (bytes > capacityBytes) {
+        trim();
+    }
+
+    /** Removes the oldest entries until the others fit. */
+    synchronized void trim() {
+        for (long capacity = capacityBytes.getAsLong(); bytes > capacity; ) {
             remove(first++);
         }
     }

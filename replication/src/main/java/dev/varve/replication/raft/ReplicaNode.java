@@ -81,6 +81,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final VoteFile vote;
     private final Listener listener;
     private final LogMembers members;
+    private final EntryMemory.Part memory;
     private final VarveLogStorage storage;
     private final AppendEntriesRequestProcessor appends = new AppendEntriesRequestProcessor(null);
     private final PeerId self;
@@ -190,21 +191,29 @@ public final class ReplicaNode implements AutoCloseable {
         this.vote = vote;
         this.listener = listener;
         this.members = new LogMembers(listener::members);
+        long retentionBytes = retentionBytes(); // It may fail, so it comes before the replica takes its parts.
+        this.self = RaftSettings.peer(store.nodeId());
+        this.memory =
+                state.resources().shared(EntryMemory.class, EntryMemory::new).join();
+        long recentBytes = RaftSettings.recentBytes(environment.heapBytes());
         this.storage = new VarveLogStorage(
                 state.log(),
-                RaftSettings.recentBytes(environment.heapBytes()),
+                () -> memory.recentBytes(recentBytes),
                 members,
                 this::unreadable,
                 truncation -> transport.schedule(truncation, TRUNCATED_MILLIS));
         LogRetention retention = new LogRetention(
-                retentionBytes(), state.log(), state.lastCheckpoint().appliedIndex());
-        this.self = RaftSettings.peer(store.nodeId());
+                retentionBytes,
+                state.log(),
+                state.lastCheckpoint().appliedIndex(),
+                state.resources().shared(LogRetention.Logs.class, LogRetention.Logs::new));
         this.node = new RaftNode(
                 RaftSettings.group(options.identity().cluster(), transport.shard()),
                 self,
                 state.log(),
                 vote,
-                environment.ticker());
+                environment.ticker(),
+                memory);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
@@ -263,7 +272,13 @@ public final class ReplicaNode implements AutoCloseable {
         NodeOptions settings = RaftSettings.of(
                 options,
                 new RaftParts(
-                        transport, storage, vote, truncation::checkpoint, listener::behind, environment.heapBytes()),
+                        transport,
+                        storage,
+                        vote,
+                        truncation::checkpoint,
+                        listener::behind,
+                        environment.heapBytes(),
+                        memory),
                 new ReplicaStateMachine(store, storage, members, leader, new Events()),
                 founders());
         if (!node.init(settings)) {
@@ -274,6 +289,7 @@ public final class ReplicaNode implements AutoCloseable {
         if (members.include(store.nodeId(), Long.MAX_VALUE)) {
             startedAsMember = true;
         }
+        memory.countUnapplied(node::unappliedBytes);
         state.scrubber().add(vote.name(), vote::verify);
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
         notices.start();
@@ -287,6 +303,8 @@ public final class ReplicaNode implements AutoCloseable {
             node.watchElectionTimer();
         });
         truncation.look();
+        memory.look();
+        storage.trimRecent();
     }
 
     private static void closeQuietly(Closeable each) {
@@ -588,6 +606,7 @@ public final class ReplicaNode implements AutoCloseable {
         leadingTerm = 0;
         notices.stop();
         truncation.close();
+        memory.close();
         if (silently) {
             transport.close();
             storage.shutdown();

@@ -18,6 +18,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -84,13 +85,22 @@ public final class VarveLogStorage implements LogStorage {
      *     it cannot read an entry that it knows
      */
     public VarveLogStorage(
-            Log log, long recentBytes, LogMembers members, Consumer<Exception> onUnreadable, Consumer<Runnable> later) {
+            Log log,
+            LongSupplier recentBytes,
+            LogMembers members,
+            Consumer<Exception> onUnreadable,
+            Consumer<Runnable> later) {
         this.log = log;
         this.reader = new LogReader(log);
         this.recent = new RecentEntries(recentBytes);
         this.members = members;
         this.onUnreadable = onUnreadable;
         this.later = later;
+    }
+
+    /** Drops the recent entries for which there is no memory any more. */
+    void trimRecent() {
+        recent.trim();
     }
 
     /** Reports the size of each entry that is appended, or read from the disk. */

@@ -105,8 +105,8 @@ final class LogFiles implements SegmentRegistry {
         log.keepSpare();
         readsOfLog = reads.get();
         log.truncatePrefix(firstIndex);
-        VarveLogStorage storage =
-                new VarveLogStorage(log, recentBytes, new LogMembers(members::add), unreadable -> {}, Runnable::run);
+        VarveLogStorage storage = new VarveLogStorage(
+                log, () -> recentBytes, new LogMembers(members::add), unreadable -> {}, Runnable::run);
         ConfigurationManager configurations = new ConfigurationManager();
         LogStorageOptions options = new LogStorageOptions();
         options.setConfigurationManager(configurations);
