@@ -44,6 +44,9 @@ final class RaftSettings {
      */
     private static final int SHARD_QUEUE = 8192;
 
+    /** A shard's leader sends so many heartbeats in an election timeout: half as many as the root's. */
+    private static final int SHARD_HEARTBEATS = 5;
+
     /** The threads that process the answers to the entries of all shards. They start at their first use. */
     private static final class ShardSenders {
         static final FixedThreadsExecutorGroup GROUP =
@@ -117,17 +120,18 @@ final class RaftSettings {
         all.setRpcProcessorThreadPoolSize(RPC_THREADS);
         // Timers are not shared: see NodeTimers.
         if (parts.transport().shard() != 0) {
-            shareThreads(all);
+            setForShard(all);
         }
         return all;
     }
 
     /** Shards share with each other what never waits for a full disk. They share nothing of that with the root. */
-    private static void shareThreads(NodeOptions shard) {
+    private static void setForShard(NodeOptions shard) {
         shard.setSharedTimerPool(true);
         shard.setSharedStepDownTimer(true);
         shard.setAppendEntriesExecutors(ShardSenders.GROUP);
         shard.getRaftOptions().setDisruptorBufferSize(SHARD_QUEUE);
+        shard.getRaftOptions().setElectionHeartbeatFactor(SHARD_HEARTBEATS); // They are most of an idle shard's cost.
     }
 
     /** Returns JRaft's name of a group. That of the root is the name of the cluster. */

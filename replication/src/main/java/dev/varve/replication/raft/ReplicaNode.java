@@ -94,6 +94,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final AtomicBoolean closed = new AtomicBoolean();
     private final LogTruncation truncation;
     private final KnownLeader leader;
+    private final ReplicaStateMachine applier;
 
     /** The term in which this node leads, or 0. */
     private volatile long leadingTerm;
@@ -218,6 +219,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
                 task -> transport.schedule(() -> onPool(task), options.electionMillis()));
+        this.applier = new ReplicaStateMachine(store, storage, members, leader, new Events());
         this.notices = new CommitNotices(() -> state.log().state().lastIndex(), node::followers);
         this.changes = new GroupChanges(node, state.log());
         this.haste = new ElectionHaste(options.electionMillis(), this::setElectionMillis);
@@ -279,7 +281,7 @@ public final class ReplicaNode implements AutoCloseable {
                         listener::behind,
                         environment.heapBytes(),
                         memory),
-                new ReplicaStateMachine(store, storage, members, leader, new Events()),
+                applier,
                 founders());
         if (!node.init(settings)) {
             throw new IOException(
@@ -542,7 +544,7 @@ public final class ReplicaNode implements AutoCloseable {
      * and does not notice a new leader or its own loss of leadership.
      */
     public boolean waitsForSpace() {
-        return storage.waitsForSpace() && (leadingTerm == 0 || !node.isLeader(false));
+        return (storage.waitsForSpace() || applier.waitsForSpace()) && (leadingTerm == 0 || !node.isLeader(false));
     }
 
     /** Returns the name of the leader as far as this node knows, or null. */

@@ -44,6 +44,8 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
     /** The size of the applied entries that the listener does not know yet. */
     private long unreportedBytes;
 
+    private volatile boolean waitsForSpace;
+
     /** Receives changes of the node's role in the group. Called on the state machine's thread. */
     public interface Listener {
 
@@ -137,9 +139,27 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
 
     /** Waits until the child is linked, if the last applied entry is a split. */
     private void passSplit() throws IOException {
-        for (boolean logged = false; state.pendingSplit() != null; logged = true) {
+        if (state.pendingSplit() != null) {
+            onceThereIsSpace(listener::split);
+        }
+    }
+
+    /** Returns whether a split waits for disk space. No entry is applied meanwhile. */
+    boolean waitsForSpace() {
+        return waitsForSpace;
+    }
+
+    /** A step of a split, which can be repeated. */
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private void onceThereIsSpace(Step step) throws IOException {
+        for (boolean logged = false; ; logged = true) {
             try {
-                listener.split();
+                step.run();
+                waitsForSpace = false;
+                return;
             } catch (IOException e) {
                 if (!IoErrors.isDiskFull(e)) {
                     throw e;
@@ -147,6 +167,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 if (!logged) {
                     logger.warn("the disk is full; the split continues when there is space: {}", e.getMessage());
                 }
+                waitsForSpace = true;
                 storage.awaitSpace(e);
             }
         }
