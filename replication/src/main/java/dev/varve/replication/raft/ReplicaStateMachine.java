@@ -14,6 +14,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
@@ -100,7 +101,12 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 applyThrough(index - 1);
                 long revision = state.visibleRevision() + 1;
                 LogEntry entry = RaftEntries.writes(index, committed.getTerm(), revision, committed.getData());
-                state.apply(entry, storage.position(index));
+                long position = storage.position(index);
+                if (SplitMark.isIn(entry.payload())) {
+                    onceThereIsSpace(() -> state.apply(entry, position));
+                } else {
+                    state.apply(entry, position);
+                }
                 state.publish();
                 int writes = count(entry.payload());
                 unreportedBytes += entry.payload().limit();

@@ -258,7 +258,8 @@ class ShardHostTest {
             cluster.setFull(full, true);
             shards.split(1, "m", 2);
             shards.put(leader, 1, "a");
-            until("the parent is halted", () -> shards.report(full, 1).trouble().contains("split"));
+            until("the parent is halted", () -> !shards.replica(full, 1).isServing());
+            assertThat(shards.report(full, 1).trouble()).isEqualTo("has a full disk");
             assertThat(shards.host(full).report(2)).isNull();
             assertThat(shards.replica(full, 1).store().get(bytes("a"))).isNull();
             cluster.setFull(full, false);

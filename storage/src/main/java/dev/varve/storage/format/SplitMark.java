@@ -28,6 +28,16 @@ public record SplitMark(int child, @Nullable RaftConfiguration members) {
         return frames.add(FrameKind.SPLIT, frames.frames() == 0, Frames.SYSTEM, new byte[0], encode());
     }
 
+    /** Returns whether the frames of an entry, which have been verified, have a mark. Reads only their headers. */
+    public static boolean isIn(ByteBuffer payload) {
+        for (int at = 0; at < payload.limit(); at += (int) Frames.length(payload, at)) {
+            if (payload.get(at + 4) == FrameKind.SPLIT) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Returns the value of the frame. */
     public byte[] encode() {
         ByteBuffer configuration =

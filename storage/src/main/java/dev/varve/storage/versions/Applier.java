@@ -10,6 +10,7 @@ import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.CacheUpdates;
 import dev.varve.storage.index.EntryKind;
@@ -183,7 +184,10 @@ public final class Applier {
                         (double) coveredRecords / options.checkpointRecords()));
     }
 
-    /** Applies an entry; its checksums are salted with this segment id, or plain if that is 0. */
+    /**
+     * Applies an entry; its checksums are salted with this segment id, or plain if that is 0. If the disk is full for a
+     * split, nothing of its entry has been applied, and the call may be repeated.
+     */
     public void apply(EntryHead entry, long position, ByteBuffer payload, long saltedWith) throws IOException {
         lock.lock();
         try {
@@ -235,6 +239,9 @@ public final class Applier {
                 return;
             }
         }
+        if (entry.type() == RecordType.WRITES && SplitMark.isIn(payload)) {
+            announceSplit(payload);
+        }
         freezeIfDue(position);
         long revision = entry.firstRevision() - 1;
         boolean isVoid = WriteParts.numberOf(payload) != WriteParts.NONE; // Raft has refused an earlier part.
@@ -245,6 +252,16 @@ public final class Applier {
             revision = changes(revision, position, payload, saltedWith, position);
         }
         finish(entry, revision, position, payload.limit());
+    }
+
+    /** Shows the listener the mark of a split ahead of the other frames, because it needs disk space for the mark. */
+    private void announceSplit(ByteBuffer payload) throws IOException {
+        FrameCursor frames = FrameCursor.trusted(payload);
+        while (frames.next()) {
+            if (frames.kind() == FrameKind.SPLIT) {
+                onSystem.applying(frames);
+            }
+        }
     }
 
     private void announce(EntryHead entry) {
