@@ -32,10 +32,21 @@ final class Admission {
             commandBudget.release(tenant, 1);
             return false;
         }
+        count(command);
+        return true;
+    }
+
+    /** Admits a command that no limit may refuse. */
+    void charge(PendingCommand command) {
+        commandBudget.charge(command.tenant(), 1);
+        byteBudget.charge(command.tenant(), command.sizeBytes);
+        count(command);
+    }
+
+    private void count(PendingCommand command) {
         commands++;
         bytes += command.sizeBytes;
         updateCrowded();
-        return true;
     }
 
     /** Releases the share of an admitted command that has been answered. */

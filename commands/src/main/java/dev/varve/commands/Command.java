@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.WriteBatch;
@@ -206,6 +207,66 @@ public record Command(
         }
         operations.forEach(operation -> keys.addAll(operation.keys()));
         return keys;
+    }
+
+    /**
+     * Returns the key whose shard is the <em>home</em> of this command: the first key or range start that it names.
+     * Without one, the result has no bytes, and so stands for the first shard.
+     */
+    public byte[] homeKey() {
+        if (!conditions.isEmpty()) {
+            return conditions.getFirst().key();
+        } else if (changes.size() > 0) {
+            return switch (changes.mutations().getFirst()) {
+                case Mutation.OfKey change -> change.key();
+                case Mutation.DeleteRange delete -> Descriptor.start(delete.range());
+            };
+        }
+        for (int i = 0; i < operations.size(); i++) {
+            byte[] key = operations.get(i).homeKey();
+            if (key != null) {
+                return key;
+            }
+        }
+        return Descriptor.start(KeyRange.all());
+    }
+
+    /** Returns whether a shard is the home of this command, and has all keys and ranges that it names. */
+    public boolean liesIn(Descriptor shard) {
+        for (int i = 0; i < conditions.size(); i++) {
+            if (!shard.has(conditions.get(i).key())) {
+                return false;
+            }
+        }
+        for (int i = 0; i < changes.size(); i++) {
+            boolean isOwn = switch (changes.mutations().get(i)) {
+                case Mutation.OfKey change -> shard.has(change.key());
+                case Mutation.DeleteRange delete -> shard.has(delete.range());
+            };
+            if (!isOwn) {
+                return false;
+            }
+        }
+        for (int i = 0; i < operations.size(); i++) {
+            List<byte[]> keys = operations.get(i).keys();
+            for (int j = 0; j < keys.size(); j++) {
+                if (!shard.has(keys.get(j))) {
+                    return false;
+                }
+            }
+            List<KeyRange> deleted = operations.get(i).deletedRanges();
+            if (!deleted.isEmpty() && !deleted.stream().allMatch(shard::has)) {
+                return false;
+            }
+        }
+        return shard.has(homeKey());
+    }
+
+    /** Returns whether this command has no home, and belongs to the store to which it is submitted. */
+    public boolean staysInShard() {
+        return operations.isEmpty()
+                ? conditions.isEmpty() && changes.isEmpty()
+                : operations.getFirst().staysInShard();
     }
 
     /** Returns whether one of the operations may delete all keys. */

@@ -32,6 +32,11 @@ public final class DeadlineRow {
         return END.clone();
     }
 
+    /** Returns whether a key of the system keyspace is that of such a row. */
+    static boolean isRow(byte[] key) {
+        return key[0] == TABLE;
+    }
+
     /** Returns the deadline that a row has. */
     public static long deadlineMicros(byte[] row) {
         return ByteBuffer.wrap(row).getLong(1);

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.storage.StoreException;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,7 @@ final class DeadlineSweep {
     private static final long AHEAD_MICROS_MAX = 10_000_000;
 
     private final StateReader state;
+    private final Predicate<byte[]> foreign;
 
     /** The next row to look at; null between passes. */
     private byte @Nullable [] from;
@@ -60,7 +62,13 @@ final class DeadlineSweep {
     private volatile long keys = -1;
 
     DeadlineSweep(StateReader state) {
+        this(state, _ -> false);
+    }
+
+    /** @param foreign tells the keys of other shards, which count as absent */
+    DeadlineSweep(StateReader state, Predicate<byte[]> foreign) {
         this.state = state;
+        this.foreign = foreign;
     }
 
     long keys() {
@@ -133,7 +141,8 @@ final class DeadlineSweep {
     private boolean isStale(byte[] row) {
         try {
             // A client may have given the key another deadline since the row was read, and so deleted the row.
-            return state.peekDeadline(DeadlineRow.key(row)) != DeadlineRow.deadlineMicros(row)
+            byte[] key = DeadlineRow.key(row);
+            return (foreign.test(key) || state.peekDeadline(key) != DeadlineRow.deadlineMicros(row))
                     && state.lookupNote(row, false).entry() != null;
         } catch (StoreException e) {
             return false; // Damage is reported elsewhere, and must not stop the sweep.

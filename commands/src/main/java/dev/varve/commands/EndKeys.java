@@ -27,6 +27,11 @@ record EndKeys(List<byte[]> rows, boolean waits) implements Operation {
     }
 
     @Override
+    public boolean staysInShard() {
+        return true;
+    }
+
+    @Override
     public Result apply(KeyView view) {
         WriteView keys = (WriteView) view;
         if (waits) {

@@ -34,6 +34,11 @@ record ExpiryTime(long micros) implements Operation, SystemRows {
     }
 
     @Override
+    public boolean staysInShard() {
+        return true;
+    }
+
+    @Override
     public Result apply(KeyView view) {
         ((WriteView) view).prior().passTime(micros);
         return Result.of(true);

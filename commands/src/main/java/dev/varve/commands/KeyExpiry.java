@@ -72,7 +72,7 @@ public final class KeyExpiry implements AutoCloseable {
     KeyExpiry(StateReader state, WriteSequencer sequencer) {
         this.state = state;
         this.sequencer = sequencer;
-        this.sweep = new DeadlineSweep(state);
+        this.sweep = new DeadlineSweep(state, sequencer::isForeign);
     }
 
     /** Starts to delete keys. Called once, when the state can be read. */

@@ -6,7 +6,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView.KeyVisitor;
 import dev.varve.commands.operations.ScanLimit;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -31,7 +30,6 @@ final class KeyScan {
         KeyType type(byte[] key);
     }
 
-    private final StateReader state;
     private final PriorState prior;
     private final Changes changes;
     private final ScanLimit limit = new ScanLimit();
@@ -39,8 +37,7 @@ final class KeyScan {
     /** The changed keys that may exist. */
     private final NavigableSet<byte[]> written = new TreeSet<>(Arrays::compareUnsigned);
 
-    KeyScan(StateReader state, PriorState prior, Changes changes) {
-        this.state = state;
+    KeyScan(PriorState prior, Changes changes) {
         this.prior = prior;
         this.changes = changes;
     }
@@ -71,7 +68,7 @@ final class KeyScan {
         }
         Iterator<byte[]> own = writtenIn(range).iterator();
         byte[] next = own.hasNext() ? own.next() : null;
-        try (StoredCursor cursor = state.keys().keys(range, Order.ASCENDING, false)) {
+        try (StoredCursor cursor = prior.scan(range)) {
             while (true) {
                 byte[] key = StoredRows.next(cursor, prior) ? cursor.key() : null;
                 boolean isOwn = false;

@@ -76,6 +76,15 @@ final class Outbox {
         return taken;
     }
 
+    /** Runs an action that calls other code. An exception must not prevent the remaining actions. */
+    static void run(Runnable action) {
+        try {
+            action.run();
+        } catch (RuntimeException e) {
+            logger.error("a message between shards could not be handled", e);
+        }
+    }
+
     /** Answers a command. An exception from its callback must not prevent the remaining answers. */
     static void tell(PendingCommand command, Outcome outcome) {
         try {

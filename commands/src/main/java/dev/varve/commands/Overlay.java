@@ -64,7 +64,7 @@ final class Overlay {
     /** Waiting commands that delete ranges, in order of arrival. */
     private final List<PendingCommand> waitingRemovers = new ArrayList<>();
 
-    /** The commands whose claims have a key. */
+    /** The commands whose claims have a key, or block a command. */
     private final List<PendingCommand> claimants = new ArrayList<>();
 
     /** All waiting commands, in the order of their entry. Some name no key. */
@@ -120,6 +120,7 @@ final class Overlay {
         boolean waits = claimant.blocked.contains(waiter)
                 || waiter.queuedOn.stream().anyMatch(held -> held.queue != null && held.queue.peekFirst() == claimant);
         if (waits) {
+            enlist(claimant);
             block(waiter, claims);
         }
         return waits;
@@ -149,10 +150,14 @@ final class Overlay {
             enqueue(command, new HeldKey(key), command.queuedOn);
             return;
         }
-        if (claims.size() == 0) {
-            claimants.add(command);
-        }
+        enlist(command);
         claims.add(key);
+    }
+
+    private void enlist(PendingCommand claimant) {
+        if (!claimants.contains(claimant)) {
+            claimants.add(claimant);
+        }
     }
 
     /** Returns the commands whose claims may have a key of this command, or one in its ranges. */
@@ -392,8 +397,52 @@ final class Overlay {
         queuedOn.add(held);
     }
 
-    /** Removes a command that is first in all its queues. Adds the commands that are now first to {@code ready}. */
+    /** Returns the commands that wait for the keys or ranges of one that is first in all its queues. */
+    List<PendingCommand> waitingFor(PendingCommand command) {
+        Set<PendingCommand> later = new LinkedHashSet<>(command.blocked);
+        command.queuedOn.forEach(held -> later.addAll(Objects.requireNonNull(held.queue)));
+        later.remove(command);
+        return List.copyOf(later);
+    }
+
+    /** Lets a command wait for no other one any more. It stays in the queues in which it is first. */
+    private void stepOut(PendingCommand command) {
+        List<HeldKey> first = new ArrayList<>();
+        for (HeldKey held : command.queuedOn) {
+            ArrayDeque<PendingCommand> queue = Objects.requireNonNull(held.queue);
+            if (queue.peekFirst() == command) {
+                first.add(held);
+            } else {
+                queue.remove(command);
+            }
+        }
+        command.queuedOn = first;
+        command.behind = 0;
+        for (PendingCommand remover : waitingRemovers) {
+            if (!remover.blocked.isEmpty()) {
+                remover.blocked.remove(command);
+            }
+        }
+        for (PendingCommand claimant : claimants) {
+            KeyClaims claims = Objects.requireNonNull(claimant.claims);
+            if (claims.blocked.remove(command)) { // The claimant may have passed these queues because of the command.
+                first.stream()
+                        .flatMap(held -> Objects.requireNonNull(held.queue).stream()
+                                .skip(1)
+                                .limit(1))
+                        .distinct()
+                        .filter(next -> !claims.blocked.contains(next))
+                        .toList()
+                        .forEach(next -> block(next, claims));
+            }
+        }
+    }
+
+    /** Removes a command from its queues. Adds the commands that are now first to {@code ready}. */
     void dequeue(PendingCommand command, ArrayDeque<PendingCommand> ready) {
+        if (command.behind > 0) { // A lock that is given up, or a command behind a stalled one.
+            stepOut(command);
+        }
         unclaim(command, ready);
         for (HeldKey held : command.queuedOn) {
             ArrayDeque<PendingCommand> queue = held.queue;

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -70,8 +71,12 @@ final class PendingCommand implements WriteCallback {
     /** When the leader received the command; null if it has no operations. */
     private final @Nullable Times times;
 
-    /** The memory that the command holds for values; null if it is small and has no operations. */
-    final ValueMemory.@Nullable Share valueShare;
+    /** The memory that the command holds for values; null if it is small, and has neither operations nor a role. */
+    ValueMemory.@Nullable Share valueShare;
+
+    /** Null for an ordinary command. It is set before a slow run can depend on it. */
+    @Nullable
+    Role role;
 
     /** Whether the command is encoded only when there is memory for its copies. */
     final boolean huge;
@@ -209,6 +214,22 @@ final class PendingCommand implements WriteCallback {
     Progress progress() {
         progress = progress == null ? new Progress() : progress;
         return progress;
+    }
+
+    /** Gives the command a role, for which it may need memory. */
+    void take(Role part) {
+        role = part;
+        valueShare = valueShare == null ? new ValueMemory.Share(tenant()) : valueShare;
+    }
+
+    /** See {@link Role#keepsKeys}. */
+    boolean keepsKeys() {
+        return role != null && role.keepsKeys();
+    }
+
+    /** Returns whether the command names no foreign key, and has not tried to delete one. */
+    boolean liesIn(Descriptor shard) {
+        return command.liesIn(shard) && (ranges.isEmpty() || ranges.stream().allMatch(shard::has));
     }
 
     boolean hasOperations() {

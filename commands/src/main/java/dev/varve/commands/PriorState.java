@@ -15,8 +15,10 @@ import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
+import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
@@ -67,7 +69,9 @@ final class PriorState implements ReadCosts {
         /** A thread of the read pool: the run may need the disk, or has spent its budget. */
         THREAD,
         /** Memory for its values. */
-        MEMORY
+        MEMORY,
+        /** Locks in other shards: the run has met a foreign key, and has none or has lost them. */
+        SHARD
     }
 
     /** What the first read of a key fetches, because it will be needed. */
@@ -136,6 +140,9 @@ final class PriorState implements ReadCosts {
 
         private boolean counted;
         private boolean cold;
+
+        /** Whether the key is read from another shard. */
+        private boolean isRemote;
 
         private Key(byte[] key) {
             super(key);
@@ -231,6 +238,10 @@ final class PriorState implements ReadCosts {
     @Nullable
     Expiries expiries;
 
+    /** Null unless the store is a shard. Set before the run begins. */
+    @Nullable
+    ForeignKeys foreign;
+
     /** The size of the values that the run keeps. */
     long readBytes;
 
@@ -271,6 +282,10 @@ final class PriorState implements ReadCosts {
     }
 
     private void read(Key key, Need need) {
+        if (isForeign(key.key)) {
+            readForeign(key);
+            return;
+        }
         use(key);
         spend(1, 0);
 
@@ -339,6 +354,10 @@ final class PriorState implements ReadCosts {
             found = stored.find(key.key, false);
             afterDisk();
         }
+        set(key, found);
+    }
+
+    private void set(Key key, @Nullable Stored found) {
         if (found != null) {
             key.exists = true;
             key.revision = found.revision();
@@ -366,7 +385,7 @@ final class PriorState implements ReadCosts {
 
     /** Returns the rows of a key that holds a collection. */
     RowSource rows(Key key) {
-        RowSource stored = new StoredRows(state.keys(), this);
+        RowSource stored = new StoredRows(keysWith(key), this);
         if (!key.awaitsTrim) {
             return key.pendingRows == null ? stored : key.pendingRows.over(stored, this);
         }
@@ -389,7 +408,7 @@ final class PriorState implements ReadCosts {
         if (key.awaitsTrim) {
             throw stop(Wait.COMMIT);
         }
-        StoredCounts counts = state.counts();
+        StoredCounts counts = key.isRemote ? null : state.counts();
         return counts == null ? null : counts.ofWrite(request, key.pendingRows, command.tenant(), this);
     }
 
@@ -459,6 +478,9 @@ final class PriorState implements ReadCosts {
     }
 
     private void replacesUnread(byte[] name) {
+        if (isForeign(name)) {
+            return; // Its own shard has let it expire when it was locked.
+        }
         Key key = new Key(name);
         try {
             read(key, Need.VERSION);
@@ -540,12 +562,12 @@ final class PriorState implements ReadCosts {
 
     /** @param keeps whether memory is needed before the value is read from disk */
     private byte[] readValue(Key key, boolean keeps) {
-        Stored found = key.cold ? Stored.COLD : state.keys().key(key.key, Integer.MAX_VALUE, true);
+        Stored found = key.cold ? Stored.COLD : keysWith(key).key(key.key, Integer.MAX_VALUE, true);
         if (found != null && found.isCold()) {
             needDisk(key);
             count(key, keeps);
             beforeDisk();
-            found = state.keys().key(key.key, Integer.MAX_VALUE, false);
+            found = keysWith(key).key(key.key, Integer.MAX_VALUE, false);
             afterDisk();
         }
         return Objects.requireNonNull(Objects.requireNonNull(found).value());
@@ -572,7 +594,9 @@ final class PriorState implements ReadCosts {
     @Nullable
     Stored peek(byte[] name) {
         HeldKey key = new HeldKey(name);
-        if (!host.use(command, key, slow)) {
+        if (isForeign(name)) {
+            return null;
+        } else if (!host.use(command, key, slow)) {
             return Stored.COLD;
         }
         if (key.writer != null) {
@@ -616,7 +640,7 @@ final class PriorState implements ReadCosts {
     }
 
     private void needDisk(Key key) {
-        if (!key.cold) {
+        if (!key.cold && !key.isRemote) {
             needDisk();
             key.cold = true;
         }
@@ -699,6 +723,88 @@ final class PriorState implements ReadCosts {
         }
     }
 
+    // ---- Shards ----
+
+    private boolean isForeign(byte[] key) {
+        return foreign != null && !foreign.home.has(key);
+    }
+
+    private boolean spans() {
+        return foreign != null && foreign.spans();
+    }
+
+    private StoredKeys keysWith(Key key) {
+        return foreign != null && key.isRemote ? foreign.keys() : state.keys();
+    }
+
+    /** Reads a key under its lock. The leader of its shard has judged its deadline, and keeps that judgement valid. */
+    private void readForeign(Key key) {
+        if (command.command.staysInShard()) {
+            return;
+        }
+        key.isRemote = true;
+        StoredKeys remote = keysWith(key);
+        spend(1, 0);
+        Stored found = remote.find(key.key, true);
+        if (found != null && found.isCold()) {
+            beforeDisk();
+            found = remote.find(key.key, false);
+            afterDisk();
+        }
+        set(key, found);
+        hold(readBytes);
+    }
+
+    /** Notes that the run publishes. The name of the channel counts as a key, whose shard gets the message. */
+    void publishes(byte[] channel) {
+        if (isForeign(channel)) {
+            var _ = key(channel, Need.VERSION);
+        }
+    }
+
+    /** Cuts a range into the parts that {@link #scan} takes, in order. */
+    List<KeyRange> parts(KeyRange range) {
+        return foreign == null ? List.of(range) : foreign.parts(range);
+    }
+
+    /** Walks the committed keys of such a part. The command owns none of them. */
+    StoredCursor scan(KeyRange part) {
+        return foreign == null ? state.keys().keys(part, Order.ASCENDING, false) : foreign.scan(part, state.keys());
+    }
+
+    /**
+     * Returns a key for the lock of another node, and lets it expire if its deadline has passed. The result is null if
+     * the key is absent, and {@link Stored#COLD} if it cannot be read.
+     *
+     * @param lengthMax the result has a value up to this length, if that is in memory
+     */
+    @Nullable
+    Stored show(byte[] name, int lengthMax) {
+        Key key = new Key(name);
+        try {
+            read(key, Need.VERSION);
+            requireCommitted(key);
+            replaces(key);
+        } catch (StoreException e) {
+            return Stored.COLD; // A client must be able to replace a key that cannot be read.
+        }
+        if (!key.exists) {
+            return null;
+        }
+        byte[] value = key.length <= lengthMax ? residentValue(name) : null;
+        spend(0, value == null ? 0 : value.length);
+        return new Stored(key.revision, key.deadlineMicros, key.isHead, key.length, value);
+    }
+
+    private byte @Nullable [] residentValue(byte[] key) {
+        try {
+            Stored found = state.keys().key(key, Integer.MAX_VALUE, true);
+            return found == null ? null : found.value();
+        } catch (StoreException e) {
+            return null; // A run that needs the value learns of the damage.
+        }
+    }
+
     // ---- Large writes ----
 
     /** Returns what writes rows ahead of the command. */
@@ -707,9 +813,9 @@ final class PriorState implements ReadCosts {
         return pieces;
     }
 
-    /** Returns whether the command may delete a range with this key. That would delete its own pieces, too. */
-    boolean mayDeleteRangeWith(byte[] key) {
-        return command.ranges.stream().anyMatch(range -> range.contains(key));
+    /** Returns false for a spanning write, and if the command may delete a range with the key and so its pieces. */
+    boolean mayWritePieces(byte[] key) {
+        return !spans() && command.ranges.stream().noneMatch(range -> range.contains(key));
     }
 
     /** Returns the generations under which the run may have written pieces. */
@@ -752,16 +858,19 @@ final class PriorState implements ReadCosts {
     /** Refuses a command that uses more bytes than a request may, unless it {@link #grows}. */
     void check(String verb, long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {
+            if (spans()) {
+                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax());
+            }
             state.limits().check(verb, bytes);
         }
     }
 
     /**
-     * Lets a script or a transaction pass a limit of a request. Returns false for any other command. A pipeline is
-     * repeated command by command instead.
+     * Lets a script or a transaction pass a limit of a request. Returns false for any other command, and for one
+     * that spans shards. A pipeline is repeated command by command instead.
      */
     boolean grows() {
-        mayGrow = mayGrow == null ? Boolean.valueOf(isScriptOrTransaction(command.command)) : mayGrow;
+        mayGrow = mayGrow == null ? Boolean.valueOf(!spans() && isScriptOrTransaction(command.command)) : mayGrow;
         if (mayGrow && !large) {
             needThread();
             large = true;
@@ -793,9 +902,10 @@ final class PriorState implements ReadCosts {
 
     /** Returns the memory of a run that needs at least so much for values. */
     private long withKeys(long bytes) {
-        return countsView()
+        long own = countsView()
                 ? Math.max(bytes, readBytes + viewBytes) + keptKeyBytes + (claims == null ? 0 : claims.sizeBytes())
                 : bytes;
+        return foreign == null ? own : own + foreign.sizeBytes();
     }
 
     /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
@@ -832,7 +942,8 @@ final class PriorState implements ReadCosts {
         hold(bytes);
     }
 
-    private Stop stop(Wait reason) {
+    /** Returns the error that stops the run. */
+    Stop stop(Wait reason) {
         wait = wait == null ? reason : wait;
         return new Stop();
     }

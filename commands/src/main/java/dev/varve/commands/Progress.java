@@ -48,6 +48,19 @@ final class Progress {
         return nowNanos - before >= SPREAD_NANOS;
     }
 
+    /** Returns how long ago the command has advanced, or {@code never}. */
+    int idleMillis(long nowNanos, int never) {
+        long latest = nanos;
+        return latest == NEVER ? never : Math.clamp(TimeUnit.NANOSECONDS.toMillis(nowNanos - latest), 0, never);
+    }
+
+    /** Notes that work in another shard, for which the command waits, has advanced so long ago. Returns when. */
+    long advancedBefore(long nowNanos, int idleMillis) {
+        long then = nowNanos - TimeUnit.MILLISECONDS.toNanos(idleMillis);
+        inherit(then);
+        return then;
+    }
+
     /**
      * Passes the progress of the runs on to the commands that wait for them, and tells all observers.
      *

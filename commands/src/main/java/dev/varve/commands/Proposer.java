@@ -4,6 +4,8 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.SpaceClaim;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -63,6 +65,28 @@ public interface Proposer {
     default PreparedWrite raise(long floor, WriteCallback callback) {
         throw new UnsupportedOperationException("only the log of a shard can be raised");
     }
+
+    /**
+     * Checks a batch against the limits, and returns its frames. A spanning write deals them out to its shards, which
+     * write them as {@link SystemRows} without a batch.
+     */
+    @SuppressWarnings("exports") // The formats are exported only to some modules.
+    default FrameEncoder encode(WriteBatch batch) {
+        throw new UnsupportedOperationException("only the log of a shard takes spanning writes");
+    }
+
+    /**
+     * Takes space in the log until {@link #release}. A write without a batch is never refused for lack of space, so its
+     * writer asks here first. Never blocks.
+     *
+     * @throws dev.varve.storage.StoreException if a write with this claim and size would be refused. That never holds
+     *     for {@link SpaceClaim#DELETES}
+     */
+    @SuppressWarnings("exports") // The formats are exported only to some modules.
+    default void reserve(SpaceClaim claim, long bytes) {}
+
+    /** Gives back space that was reserved. */
+    default void release(long bytes) {}
 
     /** Returns whether the disks of other nodes are so full that only writes which free space are taken. */
     default boolean othersLackSpace() {

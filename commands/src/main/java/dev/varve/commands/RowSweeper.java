@@ -68,6 +68,11 @@ public final class RowSweeper implements AutoCloseable {
         }
 
         @Override
+        public boolean staysInShard() {
+            return true;
+        }
+
+        @Override
         public Result apply(KeyView keys) {
             WriteView view = (WriteView) keys;
             PriorState prior = view.prior();
@@ -227,7 +232,8 @@ public final class RowSweeper implements AutoCloseable {
 
     private boolean isForeign(Generation generation) {
         try {
-            Head head = Head.of(state.keys().key(generation.key(), -1, false));
+            byte[] key = generation.key();
+            Head head = sequencer.isForeign(key) ? null : Head.of(state.keys().key(key, -1, false));
             return head == null || head.generation() != generation.number();
         } catch (StoreException e) {
             return false; // The head may be repaired.

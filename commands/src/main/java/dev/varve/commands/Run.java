@@ -109,6 +109,8 @@ final class Run {
     boolean passesThreadTo(Run next) {
         ThreadShare share = share();
         return share == next.share()
+                && pending.role == null
+                && next.pending.role == null
                 && (share == null || !share.isAwaited())
                 && pending.tenant().user().equals(next.pending.tenant().user());
     }

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.PendingCommand.Follower;
+import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Durability;
@@ -51,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link PieceWriter} describes writes of any size, {@link RequestTable} requests with a name, {@link UserBarrier}
  * what happens when users change, {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have
- * expired, and {@link Outbox} when a command is answered.
+ * expired, {@link Outbox} when a command is answered, and {@link ShardLeader} what a shard adds.
  *
  * <h2>The committing thread</h2>
  *
@@ -129,9 +130,16 @@ public final class WriteSequencer {
     /** When {@link Progress} was last spread. */
     private volatile long spreadNanos;
 
-    /** Counts the accepted writes that have failed. A slow run may have read them, so it is dropped. */
+    /** Counts the accepted writes that have failed, and the splits. A slow run may have read them, so it is dropped. */
     @GuardedBy("lock")
     private long failedWrites;
+
+    /** The latest write that was accepted in this epoch, until it has ended. */
+    @GuardedBy("lock")
+    private @Nullable PendingCommand lastWrite;
+
+    /** Null unless the store is a shard, or may become one. Written under the lock. */
+    private volatile @Nullable ShardLeader shard;
 
     /** The latest {@link ExpiryTime} that was proposed in this epoch and has not failed, or 0. */
     @GuardedBy("lock")
@@ -257,6 +265,9 @@ public final class WriteSequencer {
                 outbox.tellLater(pending, new Outcome.Failed(admission.overloaded(pending.tenant())));
             } else if (overlay.hasWaiting(pending)) {
                 waiting.enqueue(pending);
+                if (shard != null) {
+                    shard.queued();
+                }
             } else {
                 decide(pending, true);
             }
@@ -285,8 +296,12 @@ public final class WriteSequencer {
             suspended = reason;
             expiryTimeMicros = 0;
             expiryTimeWrite = null;
+            lastWrite = null;
             expiry.end();
             sweeper.end();
+            if (shard != null) {
+                shard.suspend(reason);
+            }
             for (PendingCommand command : waiting.clear()) {
                 if (command.sequence == 0) { // A write with claims waits although it is proposed.
                     outbox.failed(command, reason);
@@ -307,6 +322,20 @@ public final class WriteSequencer {
      * @param next the log of the new epoch. Under Raft it is bound to its term, so it refuses later writes
      */
     public void resume(Proposer next) {
+        resume(next, 0);
+    }
+
+    /**
+     * Starts the next epoch of a term. A shard first reads its descriptor, prepared rows and decision rows, which may
+     * wait for the disk. If it cannot, the sequencer stays suspended, and the node hands over.
+     */
+    public void resume(Proposer next, long term) {
+        ShardLeader leader = shard;
+        ShardLeader.Rows rows = leader == null ? null : leader.read();
+        if (leader != null && rows == null) {
+            return;
+        }
+        List<Runnable> actions;
         lock.lock();
         try {
             if (suspended == null) {
@@ -318,10 +347,39 @@ public final class WriteSequencer {
             users.begin();
             expiry.begin();
             sweeper.begin();
+            if (leader != null && rows != null) {
+                leader.resume(rows, term);
+            }
+            actions = outbox.take();
         } finally {
             lock.unlock();
         }
-        settleWhatIsLeft();
+        act(actions);
+    }
+
+    /**
+     * Makes this the sequencer of a shard, or of a root that may get shards. Called once, while it is suspended.
+     *
+     * @param runs the node's share of the pool for spanning writes. It must leave threads for their remote reads
+     */
+    public ShardLeader shard(int id, ShardCalls calls, ShardLeader.Group group, ThreadShare runs) {
+        lock.lock();
+        try {
+            if (suspended == null || shard != null) {
+                throw new IllegalStateException("only a suspended sequencer can become that of a shard, and only once");
+            }
+            ShardLeader leader = new ShardLeader(id, new Steps(), calls, group, runs);
+            shard = leader;
+            return leader;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Returns whether a key belongs to another shard. Never blocks. */
+    boolean isForeign(byte[] key) {
+        ShardLeader leader = shard;
+        return leader != null && !leader.descriptor().has(key);
     }
 
     /** Returns what deletes the keys that have expired. The owner of this sequencer starts and closes it. */
@@ -430,8 +488,9 @@ public final class WriteSequencer {
             PendingCommand command = waiting.poll();
             if (command == null) {
                 return;
+            } else if (command.waiting) { // A lock may have ended since its turn has come.
+                decide(command, false);
             }
-            decide(command, false);
         }
     }
 
@@ -443,7 +502,8 @@ public final class WriteSequencer {
     @GuardedBy("lock")
     private void decide(PendingCommand pending, boolean own) {
         if ((!own && isRefused(pending, pending.ifLate(state)))
-                || (!users.isPassedBy(pending) && !isAllowed(pending))) {
+                || (!users.isPassedBy(pending) && !isAllowed(pending))
+                || (shard != null && !shard.takeTurn(pending))) {
             return;
         }
         Effects plain =
@@ -457,7 +517,7 @@ public final class WriteSequencer {
                             StoreException.Kind.OVERLOADED,
                             "the write was started " + RUNS_MAX
                                     + " times, since other writes used its keys; nothing was written"));
-        } else if (!own && pending.hasOperations()) {
+        } else if (!own && pending.hasOperations() && pending.role == null) {
             startSlowRun(pending);
         } else {
             Run run = newRun(pending, false);
@@ -470,7 +530,9 @@ public final class WriteSequencer {
     private Run newRun(PendingCommand pending, boolean slow) {
         pending.runs++;
         PriorState prior = new PriorState(pending, state, host, memory, slow, quickSteps);
-        return new Run(pending, prior, state, requests, proposer, failedWrites);
+        prior.foreign = shard == null ? null : shard.foreignKeys(pending, prior);
+        Proposer log = pending.role == null ? proposer : pending.role.proposer(proposer);
+        return new Run(pending, prior, state, requests, log, failedWrites);
     }
 
     /** Proposes the effects of a run, gives its answer, or lets its command wait. */
@@ -495,6 +557,9 @@ public final class WriteSequencer {
         if (prior.latestExpiredMicros > expiryTimeMicros && isRefused(pending, logTime(prior.nowMicros()))) {
             return;
         }
+        if (pending.role != null && !pending.role.ran(run)) {
+            return;
+        }
         Effects effects = run.effects;
         if (effects == null) {
             PendingCommand basis =
@@ -513,7 +578,11 @@ public final class WriteSequencer {
             pending.use(prior.wantedRange);
         }
         pending.progress().state = wait == PriorState.Wait.MEMORY ? Progress.State.AWAITS_MEMORY : Progress.State.OTHER;
+        if (pending.role != null && !pending.role.stopped(wait)) {
+            return;
+        }
         switch (wait) {
+            case SHARD -> Objects.requireNonNull(shard).span(pending);
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
             case MEMORY -> waiting.awaitMemory(pending);
@@ -544,6 +613,9 @@ public final class WriteSequencer {
         if (refusal == null) {
             expiryTimeMicros = micros;
             expiryTimeWrite = write;
+            if (shard != null) {
+                shard.timeLogged(micros);
+            }
         }
         return refusal;
     }
@@ -564,15 +636,11 @@ public final class WriteSequencer {
     }
 
     private PendingCommand systemWrite(Consumer<Outcome> callback) {
-        return new PendingCommand(
-                this,
-                state,
-                new Write().command(Sender.SYSTEM),
-                null,
-                Durability.MAJORITY,
-                NO_DEADLINE,
-                callback,
-                false);
+        return ownCommand(new Write().command(Sender.SYSTEM), callback);
+    }
+
+    private PendingCommand ownCommand(Command command, Consumer<Outcome> callback) {
+        return new PendingCommand(this, state, command, null, Durability.MAJORITY, NO_DEADLINE, callback, false);
     }
 
     /** Proposes frames that let some keys expire, or none. Returns why that is not possible, or null. */
@@ -623,6 +691,9 @@ public final class WriteSequencer {
         if (reason != null) {
             outbox.failed(pending, reason);
             waiting.dequeue(pending);
+            if (pending.role != null) {
+                pending.role.refused(reason);
+            }
         }
         return reason != null;
     }
@@ -641,7 +712,8 @@ public final class WriteSequencer {
         pending.epoch = requests.epoch();
         users.proposed(pending);
         effects.write().submit();
-        if (pending.claims != null) {
+        lastWrite = pending.ended ? lastWrite : pending;
+        if (pending.claims != null || pending.keepsKeys()) {
             return; // It keeps all its keys until it has ended, so no run can depend on it.
         }
         // If the write has ended by now, it was refused or the state includes it. If it ends right after this check, it
@@ -669,6 +741,10 @@ public final class WriteSequencer {
             }
         }
         expiryTimeWrite = write == expiryTimeWrite ? null : expiryTimeWrite;
+        lastWrite = write == lastWrite ? null : lastWrite;
+        if (write.role != null) {
+            write.role.written(write);
+        }
         if (write.answerDue) {
             outbox.tellLater(write, write.outcome());
         }
@@ -727,10 +803,12 @@ public final class WriteSequencer {
             Runnable task = new ThreadShare.Task(run.pending.tenant(), () -> runSlowly(handed));
             try {
                 ThreadShare share = run.share();
+                Role role = run.pending.role;
+                Executor threads = role == null ? pool : role.threads(pool);
                 if (share == null) {
-                    pool.execute(task);
+                    threads.execute(task);
                 } else {
-                    share.execute(pool, task);
+                    share.execute(threads, task);
                 }
                 return;
             } catch (RejectedExecutionException e) {
@@ -814,7 +892,7 @@ public final class WriteSequencer {
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 conclude(run);
             }
-            if (run.pending.sequence == 0) {
+            if (run.pending.sequence == 0 && !run.pending.keepsKeys()) {
                 waiting.unclaim(run.pending);
             }
             settle();
@@ -841,7 +919,8 @@ public final class WriteSequencer {
         public boolean use(PendingCommand command, HeldKey key, boolean slow) {
             lock.lock(); // A quick run has it already.
             try {
-                return (command.waiting || !slow) && overlay.use(command, key, slow);
+                PendingCommand owner = command.role == null ? command : command.role.owner(command);
+                return (owner.waiting || !slow) && overlay.use(owner, key, slow);
             } finally {
                 lock.unlock();
                 if (slow) {
@@ -906,6 +985,121 @@ public final class WriteSequencer {
             if (first) {
                 Prefetch.start(command, state, pool);
             }
+        }
+    }
+
+    /** What a {@link ShardLeader} may do with this sequencer. It holds the lock, unless a method says otherwise. */
+    @SuppressWarnings("GuardedBy")
+    final class Steps {
+
+        /** Takes the lock for an action. */
+        void locked(Runnable action) {
+            List<Runnable> actions;
+            lock.lock();
+            try {
+                settle();
+                action.run();
+                settle();
+                actions = outbox.take();
+            } finally {
+                lock.unlock();
+            }
+            act(actions);
+        }
+
+        /** Runs an action when the lock is released. Its failure must not prevent the other actions. */
+        void later(Runnable action) {
+            outbox.add(() -> Outbox.run(action));
+        }
+
+        /** Needs no lock. */
+        StateReader state() {
+            return state;
+        }
+
+        /** Needs no lock. */
+        Proposer proposer() {
+            return proposer;
+        }
+
+        Overlay overlay() {
+            return overlay;
+        }
+
+        WaitingCommands waiting() {
+            return waiting;
+        }
+
+        Outbox outbox() {
+            return outbox;
+        }
+
+        Admission admission() {
+            return admission;
+        }
+
+        ValueMemory memory() {
+            return memory;
+        }
+
+        UserBarrier users() {
+            return users;
+        }
+
+        @Nullable
+        PendingCommand lastWrite() {
+            return lastWrite;
+        }
+
+        /** Returns a command that is not admitted yet. */
+        PendingCommand command(Command command, Consumer<Outcome> callback) {
+            return ownCommand(command, callback);
+        }
+
+        /** Admits a command that names no key, and decides it when a write has ended. */
+        void submit(PendingCommand pending, @Nullable PendingCommand write) {
+            if (!admission.enter(pending)) {
+                outbox.tellLater(pending, new Outcome.Failed(admission.overloaded(pending.tenant())));
+            } else if (write == null) {
+                decide(pending, true);
+            } else {
+                waiting.awaitEnd(pending, write);
+            }
+        }
+
+        void startSlowRun(PendingCommand pending) {
+            WriteSequencer.this.startSlowRun(pending);
+        }
+
+        void dropSlowRuns() {
+            failedWrites++;
+        }
+
+        /** Returns whether a run may have read state that never commits, or that has been split off. */
+        boolean drops(Run run) {
+            return run.failedWrites != failedWrites;
+        }
+
+        @Nullable
+        StoreException logExpiries(@Nullable Expiries expiries) {
+            return WriteSequencer.this.logExpiries(expiries);
+        }
+
+        boolean hasRoom(PendingCommand pending, Effects effects) {
+            return WriteSequencer.this.hasRoom(pending, effects);
+        }
+
+        void propose(PendingCommand pending, Effects effects) {
+            WriteSequencer.this.propose(pending, effects);
+        }
+
+        /** Fails a command if there is a reason. Returns whether there is one. */
+        boolean refuses(PendingCommand pending, @Nullable StoreException reason) {
+            return isRefused(pending, reason);
+        }
+
+        void refuse(PendingCommand pending, StoreException reason) {
+            var _ = isRefused(pending, reason);
         }
     }
 

@@ -165,7 +165,7 @@ final class WriteView extends LimitedView {
             if (rows.pendingBytes() >= state.pieceBytes()) {
                 if (rows.isInPieces()) {
                     rows.writePieces(prior.pieces());
-                } else if (!prior.mayDeleteRangeWith(name.key)) {
+                } else if (prior.mayWritePieces(name.key)) {
                     large = large == null ? new LinkedHashSet<>() : large;
                     large.add(this);
                 }
@@ -410,8 +410,10 @@ final class WriteView extends LimitedView {
         prior.needThread();
         KeyScan keys = scan();
         for (KeyRange readable : state.readable(sender, range)) {
-            if (!keys.visit(readable, visitor)) {
-                return;
+            for (KeyRange part : prior.parts(readable)) {
+                if (!keys.visit(part, visitor)) {
+                    return;
+                }
             }
         }
     }
@@ -420,7 +422,7 @@ final class WriteView extends LimitedView {
         if (scan != null) {
             return scan;
         }
-        KeyScan created = new KeyScan(state, prior, new KeyScan.Changes() {
+        KeyScan created = new KeyScan(prior, new KeyScan.Changes() {
             @Override
             public boolean hides(byte[] key) {
                 return changes.containsKey(new HeldKey(key)) || isInDeletedRange(key);
@@ -549,6 +551,7 @@ final class WriteView extends LimitedView {
         messageBytes += bytes;
         limits().check("publish", messageBytes); // Each node holds the messages of a write at once.
         prior.spend(1, bytes);
+        prior.publishes(channel);
         messages = with(messages, new Message(channel, message, sharded));
         countWritten(bytes);
         checkSize();

@@ -10,10 +10,13 @@ public final class Publishing {
     /** The time to match a channel with patterns grows with its length. */
     public static final int CHANNEL_BYTES_MAX = 4 << 10;
 
+    /** The first argument of each of these commands is its channel. */
+    static final String CATEGORY = "pubsub";
+
     private Publishing() {}
 
     static Family family() {
-        return new Family("pubsub", ClusterLevel.REDIS)
+        return new Family(CATEGORY, ClusterLevel.REDIS)
                 .write("publish", 3, Keys.NONE, (call, out) -> publish(call, false, out), Flag.FAST, Flag.DENY_OOM)
                 .write("spublish", 3, Keys.NONE, (call, out) -> publish(call, true, out), Flag.FAST, Flag.DENY_OOM);
     }

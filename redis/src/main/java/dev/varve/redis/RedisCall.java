@@ -116,6 +116,11 @@ public final class RedisCall implements EncodedOperation, Task {
     }
 
     @Override
+    public byte @Nullable [] homeKey() {
+        return command.category().equals(Publishing.CATEGORY) ? arguments.bytes(1) : EncodedOperation.super.homeKey();
+    }
+
+    @Override
     public List<byte[]> changedKeys() {
         if (plan != null) {
             return ofAll(plan, Operation::changedKeys);

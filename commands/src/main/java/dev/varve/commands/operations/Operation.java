@@ -6,6 +6,7 @@ import dev.varve.storage.KeyRange;
 import java.math.BigDecimal;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +43,23 @@ public interface Operation {
     /** Returns the ranges of keys that the operation is known to delete. */
     default List<KeyRange> deletedRanges() {
         return deletesAll() ? List.of(KeyRange.all()) : List.of();
+    }
+
+    /** Returns the key by which the operation finds its shard: its first key or range start; or null. */
+    default byte @Nullable [] homeKey() {
+        List<byte[]> keys = keys();
+        if (!keys.isEmpty()) {
+            return keys.getFirst();
+        }
+        List<KeyRange> ranges = deletedRanges();
+        return ranges.isEmpty()
+                ? null
+                : Objects.requireNonNullElse(ranges.getFirst().start(), new byte[0]);
+    }
+
+    /** Returns whether the operation is the upkeep of one store. It then takes keys of other shards as absent. */
+    default boolean staysInShard() {
+        return false;
     }
 
     /** Returns the cluster level that the operation needs, if that is above the level of transactions; or 0. */

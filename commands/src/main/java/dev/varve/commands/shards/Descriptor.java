@@ -159,7 +159,11 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
         return out.finish();
     }
 
-    /** @throws StoreException of kind {@code CORRUPTION} if the bytes are no descriptor */
+    /**
+     * Decodes a row.
+     *
+     * @throws StoreException of kind {@code CORRUPTION} if the bytes are no descriptor
+     */
     public static Descriptor decode(byte[] value) {
         return RowReader.decode(
                 "the descriptor of a shard",

@@ -8,12 +8,15 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.SequencerMemory;
 import dev.varve.commands.SequencerStats;
+import dev.varve.commands.ShardLeader;
 import dev.varve.commands.StoredState;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
@@ -311,6 +314,41 @@ public final class GroupRequests {
             case LEASE -> leaseRounds.await(deadlineNanos, callback);
             case LINEARIZABLE -> rounds.await(deadlineNanos, callback);
         }
+    }
+
+    /**
+     * Lets this group take part in the protocol between shards; see {@link WriteSequencer#shard}. Called once, before
+     * this node first leads.
+     *
+     * @param handOver lets another node lead. It must not block
+     */
+    public ShardLeader shard(ShardCalls calls, ThreadShare runs, Consumer<StoreException> handOver) {
+        ShardLeader.Group group = new ShardLeader.Group() {
+            @Override
+            public boolean isSharded() {
+                return store.state().isSharded();
+            }
+
+            @Override
+            public long term() {
+                return replica.leadingTerm();
+            }
+
+            @Override
+            public void readIndex(Consumer<Boolean> succeeded) {
+                rounds.await(environment.ticker().nanos(), failure -> succeeded.accept(failure == null));
+            }
+
+            @Override
+            public void handOver(StoreException reason) {
+                logger.error(
+                        "this node cannot lead shard {}, and hands over",
+                        store.state().shard(),
+                        reason);
+                handOver.accept(reason);
+            }
+        };
+        return sequencer.shard(store.state().shard(), calls, group, runs);
     }
 
     /** See {@link WriteSequencer#onRangeDelete}. */

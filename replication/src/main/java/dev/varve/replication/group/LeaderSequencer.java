@@ -80,7 +80,7 @@ public final class LeaderSequencer {
         }
         proposerTerm = newTerm;
         proposer = proposers.apply(newTerm);
-        sequencer.resume(proposer);
+        sequencer.resume(proposer, newTerm);
         begun = true;
         following.end(ticker.nanos());
         then.run();

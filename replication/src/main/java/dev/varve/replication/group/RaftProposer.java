@@ -14,6 +14,7 @@ import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
@@ -146,6 +147,12 @@ public final class RaftProposer implements Proposer {
         /** Releases the log space of admitted writes that have ended, with or without success. */
         void ended(long logBytes);
 
+        /** See {@link Proposer#reserve}. */
+        default void reserve(SpaceClaim claim, long logBytes) {}
+
+        /** See {@link Proposer#release}. */
+        default void release(long logBytes) {}
+
         /** See {@link Proposer#othersLackSpace}. */
         default boolean lacksSpace() {
             return false;
@@ -238,6 +245,21 @@ public final class RaftProposer implements Proposer {
             }
             submit(write);
         };
+    }
+
+    @Override
+    public FrameEncoder encode(WriteBatch batch) {
+        return encoder.apply(batch);
+    }
+
+    @Override
+    public void reserve(SpaceClaim claim, long bytes) {
+        admission.reserve(claim, bytes);
+    }
+
+    @Override
+    public void release(long bytes) {
+        admission.release(bytes);
     }
 
     @Override

@@ -176,12 +176,31 @@ public final class LogSpace implements RaftProposer.Admission {
         }
         long after = admitted.addAndGet(logBytes);
         if (after > limit && exceeds(after - limit, StoreWriter.claim(batch))) {
-            admitted.addAndGet(-logBytes);
-            throw new StoreException(
-                    Kind.DISK_FULL,
-                    "the disks of too many nodes are full (" + scarce + "): nothing was written. Reads and deletes go"
-                            + " on; free some space there, and writing resumes by itself");
+            throw refusal(logBytes);
         }
+    }
+
+    @Override
+    public void reserve(SpaceClaim claim, long logBytes) {
+        long after = admitted.addAndGet(logBytes);
+        if ((after > limit && exceeds(after - limit, claim))
+                || (claim == SpaceClaim.DATA && store.state().lacksSpace())) {
+            throw refusal(logBytes);
+        }
+    }
+
+    @Override
+    public void release(long logBytes) {
+        ended(logBytes);
+    }
+
+    /** Takes back the admission of a write, and returns its failure. */
+    private StoreException refusal(long logBytes) {
+        admitted.addAndGet(-logBytes);
+        return new StoreException(
+                Kind.DISK_FULL,
+                "the disks of too many nodes are full (" + scarce + "): nothing was written. Reads and deletes go"
+                        + " on; free some space there, and writing resumes by itself");
     }
 
     /** True if a write may not take the log this far into the reserve. */

@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.GroupWaits;
@@ -85,6 +86,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final StateFetcher fetcher;
     private final GroupPeers peers;
     private final GroupRequests requests;
+    private final ShardView shardView;
     private final CommandLevel commandLevel;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
@@ -129,6 +131,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 .space()
                 .prepareFor(Math.max(
                         store.options().maxBatchBytes(), store.options().maxValueBytes()));
+        this.shardView = new ShardView(store); // Before Raft applies an entry.
         this.raft = ReplicaNode.start(
                 new ReplicaOptions(
                         transport.identity(),
@@ -431,6 +434,11 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     @Override
     public RaftTransport transport() {
         return transport;
+    }
+
+    @Override
+    public ShardView shardView() {
+        return shardView;
     }
 
     @Override

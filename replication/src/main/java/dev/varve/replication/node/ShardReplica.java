@@ -1,5 +1,6 @@
 package dev.varve.replication.node;
 
+import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
@@ -18,6 +19,9 @@ public interface ShardReplica extends Replica {
 
     /** Returns the writes and reads of the group. */
     GroupRequests requests();
+
+    /** Returns the descriptor and the prepared keys, which a reader checks after it has read. */
+    ShardView shardView();
 
     /** Returns the name of the node that leads the group; null if it is unknown. */
     @Nullable

@@ -10,6 +10,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedFileSystem;
@@ -85,6 +86,21 @@ class LogSpaceTest {
         space.admit(pop, 4 * MIB);
         assertThatThrownBy(() -> space.admit(pop, 100)).hasMessageContaining("full");
         space.admit(DELETE, 100);
+    }
+
+    @Test
+    void reservedSpaceCountsUntilItIsReleased() {
+        look(1000, 20, 0);
+        space.reserve(SpaceClaim.DATA, 12 * MIB);
+        look(1000, 20, 0);
+        assertRefused(1, "b, c");
+        assertThatThrownBy(() -> space.reserve(SpaceClaim.DATA, MIB)).hasMessageContaining("full");
+        space.reserve(SpaceClaim.DELETES, 100 * MIB);
+
+        space.release(112 * MIB);
+        look(1000, 20, 0);
+
+        space.admit(PUT, 12 * MIB);
     }
 
     @Test

@@ -91,6 +91,7 @@ public final class StateMachine implements Closeable {
     private final Quiet quiet;
     private volatile long settledRevision;
     private volatile boolean closed;
+    private volatile @Nullable SystemChanges systemChanges;
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
     StateMachine(
@@ -293,6 +294,10 @@ public final class StateMachine implements Closeable {
         users.publish(visible, applier.applied().revision());
         settledRevision = applier.applied().settledRevision();
         newDeadlines.published();
+        SystemChanges listener = systemChanges;
+        if (listener != null) {
+            listener.published(visible.revision());
+        }
         flushDeletes();
         memtables.applied();
     }
@@ -322,6 +327,10 @@ public final class StateMachine implements Closeable {
         ClusterLevel.check(level, "the store");
         users.applying(frame);
         newDeadlines.applying(frame);
+        SystemChanges listener = systemChanges;
+        if (listener != null && frame.keyspace() == Frames.SYSTEM) {
+            listener.applying(frame);
+        }
         if (frame.kind() == FrameKind.SPLIT && owner == LogOwner.GROUP) {
             halt.applying(frame);
         }
@@ -687,6 +696,11 @@ public final class StateMachine implements Closeable {
     /** True for a shard, and for the root from its split on. Then revisions follow the clock, and have gaps. */
     public boolean isSharded() {
         return manifestState().isSharded();
+    }
+
+    /** Sets the one listener that learns of all changes of the system keyspace from now on. */
+    public void listenToSystem(SystemChanges listener) {
+        systemChanges = listener;
     }
 
     /** Reports changes of users. */

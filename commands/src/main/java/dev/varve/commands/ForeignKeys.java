@@ -1,0 +1,92 @@
+package dev.varve.commands;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.RemoteKeys;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one {@link Run} in a shard knows of the other shards. A run without locks stops at its first foreign key, and
+ * its command becomes a {@link SpanningWrite}. Not thread-safe.
+ */
+final class ForeignKeys {
+
+    /** The descriptor when the run began. A split drops the run. */
+    final Descriptor home;
+
+    private final ShardLeader leader;
+    private final PriorState prior;
+    private final @Nullable LockSet locks;
+    private final @Nullable RemoteKeys remote;
+
+    ForeignKeys(ShardLeader leader, PriorState prior, @Nullable LockSet locks) {
+        this.home = leader.descriptor();
+        this.leader = leader;
+        this.prior = prior;
+        this.locks = locks;
+        this.remote = locks == null
+                ? null
+                : new RemoteKeys(locks, _ -> {
+                    throw prior.stop(PriorState.Wait.SHARD);
+                });
+    }
+
+    /** Returns whether the run belongs to a spanning write. */
+    boolean spans() {
+        return locks != null;
+    }
+
+    /** Returns the foreign keys, or stops the run. */
+    StoredKeys keys() {
+        if (remote == null) {
+            throw prior.stop(PriorState.Wait.SHARD);
+        }
+        return remote;
+    }
+
+    /** Returns the memory of the keys that are locked. */
+    long sizeBytes() {
+        return locks == null ? 0 : locks.sizeBytes();
+    }
+
+    /** Cuts a range into its parts below, in and above the home. */
+    List<KeyRange> parts(KeyRange range) {
+        byte[] end = home.range().end();
+        return Stream.of(
+                        Descriptor.intersection(range, new KeyRange(null, Descriptor.start(home.range()))),
+                        home.clip(range),
+                        end == null ? new KeyRange(new byte[0], new byte[0]) : KeyRange.atLeast(end))
+                .map(part -> Descriptor.intersection(range, part))
+                .filter(part -> !part.isEmpty())
+                .toList();
+    }
+
+    /** Walks one of these parts without a lock, when the rows that are prepared by now are finished. */
+    StoredCursor scan(KeyRange part, StoredKeys own) {
+        if (!home.has(part)) {
+            return keys().keys(part, Order.ASCENDING, false);
+        }
+        StoreException failure = leader.awaitPrepared(part, prior);
+        if (failure != null) {
+            throw prior.abort(failure);
+        }
+        return own.keys(part, Order.ASCENDING, false);
+    }
+
+    /** Returns the failure of a spanning write that exceeds one batch. */
+    static StoreException tooLarge(String verb, long bytes, long bytesMax) {
+        return new StoreException(
+                StoreException.Kind.TOO_LARGE,
+                "the write has keys in several shards and would " + verb + " at least " + bytes
+                        + " bytes, the limit is " + bytesMax
+                        + " (--max-batch-bytes); nothing was written. Give the keys"
+                        + " a common prefix, and keep that in one shard with `varve shards keep`");
+    }
+}

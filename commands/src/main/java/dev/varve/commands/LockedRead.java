@@ -1,0 +1,235 @@
+package dev.varve.commands;
+
+import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardReply.Entries;
+import dev.varve.commands.shards.ShardReply.Item;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A read that a participant makes for another node. It is a command of the sequencer, which gives it a thread, memory
+ * and the rules of expiry. It names no key, and uses those of its lock. A scan has no lock.
+ *
+ * <p>It never waits for memory, since its attempt holds locks. Guarded by the sequencer's lock, but a run owns the
+ * reply.
+ */
+final class LockedRead implements Operation, Role {
+
+    /** A lock shows the values up to this length, and a page has those of rows. */
+    private static final int SHORT_BYTES = 4 << 10;
+
+    /** A reply takes no further value or item beyond this size. */
+    private static final int REPLY_BYTES = 256 << 10;
+
+    private static final int ITEM_BYTES = 64;
+
+    private final ShardLeader leader;
+    private final WriteSequencer.Steps steps;
+    private final @Nullable HeldLock lock;
+    private final Function<WriteView, ShardReply> reading;
+    private final PendingCommand pending;
+    private @Nullable ShardReply reply;
+
+    /** Whether the command has failed because the lock is not held any more. */
+    private boolean isLost;
+
+    private LockedRead(
+            ShardLeader leader,
+            @Nullable HeldLock lock,
+            Tenant tenant,
+            Function<WriteView, ShardReply> reading,
+            Consumer<ShardReply> caller) {
+        this.leader = leader;
+        this.steps = leader.steps;
+        this.lock = lock;
+        this.reading = reading;
+        Command command = new Write().add(this).command(ShardLeader.system(tenant));
+        this.pending = steps.command(command, outcome -> caller.accept(replyFor(outcome)));
+    }
+
+    /**
+     * Shows keys of a lock, when a write has ended. Keys whose deadline has passed expire first, and so do those in
+     * the ranges that a write has locked. So the coordinator need not judge a deadline of another shard.
+     */
+    static void show(
+            ShardLeader leader,
+            HeldLock lock,
+            List<byte[]> keys,
+            List<KeyRange> ranges,
+            @Nullable PendingCommand write,
+            Consumer<ShardReply> caller) {
+        Function<WriteView, ShardReply> reading = view -> {
+            List<@Nullable Stored> shown = new ArrayList<>(keys.size());
+            long bytes = 0;
+            for (byte[] key : keys) {
+                Stored found = view.prior().show(key, bytes < REPLY_BYTES ? SHORT_BYTES : -1);
+                bytes += found == null || found.value() == null ? 0 : found.length();
+                shown.add(found);
+            }
+            view.hold(bytes);
+            if (!lock.attempt.isRead()) {
+                ranges.forEach(view.prior()::replaces);
+            }
+            return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown);
+        };
+        new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(write);
+    }
+
+    static void get(ShardLeader leader, HeldLock lock, ShardRequest.Get get, Consumer<ShardReply> caller) {
+        Function<WriteView, ShardReply> reading = view -> {
+            Stored found = read(view, get, -1);
+            if (found != null && found.value() == null && found.length() <= get.lengthMax()) {
+                view.hold(found.length());
+                found = read(view, get, get.lengthMax());
+            }
+            return new Entries(found == null ? List.of() : List.of(new Item(get.key(), found)), false);
+        };
+        new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
+    }
+
+    private static @Nullable Stored read(WriteView view, ShardRequest.Get get, int lengthMax) {
+        StoredKeys keys = view.state.keys();
+        Function<Boolean, @Nullable Stored> read = resident ->
+                get.isRow() ? keys.row(get.key(), lengthMax, resident) : keys.key(get.key(), lengthMax, resident);
+        Stored found = read.apply(true);
+        if (found != null && found.isCold()) {
+            view.prior().needThread();
+            found = read.apply(false);
+        }
+        return found;
+    }
+
+    static void walk(ShardLeader leader, HeldLock lock, ShardRequest.Walk walk, Consumer<ShardReply> caller) {
+        Function<WriteView, ShardReply> reading = view -> {
+            view.prior().needThread();
+            try (StoredCursor rows = view.state.keys().rows(walk.from(), walk.to(), order(walk.descending()), false)) {
+                return page(view, rows, true, walk.itemsMax());
+            }
+        };
+        new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
+    }
+
+    static void scan(ShardLeader leader, ShardRequest.Scan scan, Consumer<ShardReply> caller) {
+        Function<WriteView, ShardReply> reading = view -> {
+            view.prior().needThread();
+            if (!leader.descriptor().has(scan.range())) { // A later split drops the run.
+                throw WrongShard.failure(leader.descriptor());
+            }
+            try (StoredCursor keys = view.state.keys().keys(scan.range(), order(scan.descending()), false)) {
+                return page(view, keys, false, scan.itemsMax());
+            }
+        };
+        new LockedRead(leader, null, scan.tenant(), reading, caller).start(null);
+    }
+
+    private static Order order(boolean descending) {
+        return descending ? Order.DESCENDING : Order.ASCENDING;
+    }
+
+    /** Reads the first items of a cursor. No key in the result has a deadline, since it is judged here. */
+    private static Entries page(WriteView view, StoredCursor cursor, boolean ofRows, int itemsMax) {
+        List<Item> items = new ArrayList<>();
+        long bytes = 0;
+        while (StoredRows.next(cursor, view.prior())) {
+            view.spend(1);
+            byte[] key = cursor.key();
+            if (!view.prior().isGone(key, cursor.deadlineMicros())) {
+                int length = cursor.valueLength();
+                boolean withValue = cursor.isHead() || (ofRows && length <= SHORT_BYTES);
+                long itemBytes = (long) ITEM_BYTES + key.length + (withValue ? length : 0);
+                view.hold(itemBytes);
+                bytes += itemBytes;
+                byte[] value = withValue ? cursor.value() : null;
+                items.add(new Item(key, new Stored(cursor.revision(), 0, cursor.isHead(), length, value)));
+                if (items.size() >= itemsMax || bytes >= REPLY_BYTES) {
+                    return new Entries(items, true);
+                }
+            }
+        }
+        return new Entries(items, false);
+    }
+
+    private void start(@Nullable PendingCommand write) {
+        pending.take(this);
+        steps.submit(pending, write);
+    }
+
+    private ShardReply replyFor(Outcome outcome) {
+        if (outcome instanceof Outcome.Failed failed) {
+            return isLost ? new ShardReply.Lost() : ShardReply.of(failed.failure());
+        }
+        return reply instanceof ShardReply.Locked locked // The expiries are committed only now.
+                ? new ShardReply.Locked(
+                        locked.lock(), locked.descriptor(), steps.state().revision(), locked.keys())
+                : Objects.requireNonNull(reply);
+    }
+
+    // ---- As an operation ----
+
+    @Override
+    public List<byte[]> keys() {
+        return List.of();
+    }
+
+    @Override
+    public Result apply(KeyView view) {
+        reply = reading.apply((WriteView) view);
+        return Result.of(true);
+    }
+
+    // ---- As a role ----
+
+    @Override
+    public boolean takeTurn() {
+        isLost = lock != null && lock.state != HeldLock.State.HELD;
+        if (isLost) {
+            steps.refuse(pending, new StoreException(StoreException.Kind.OVERLOADED, "the lock has ended"));
+        }
+        return !isLost;
+    }
+
+    @Override
+    public PendingCommand owner(PendingCommand own) {
+        return lock == null ? own : lock.holder;
+    }
+
+    @Override
+    public boolean stopped(PriorState.Wait wait) {
+        if (wait == PriorState.Wait.MEMORY) {
+            steps.refuse(pending, leader.lacksMemory());
+        }
+        return wait != PriorState.Wait.MEMORY;
+    }
+
+    /** A repeated message may be read until its lock is prepared. It must let no key expire after that. */
+    @Override
+    public boolean ran(Run run) {
+        if (!takeTurn() || steps.refuses(pending, steps.logExpiries(run.prior.expiries))) {
+            return false;
+        }
+        if (run.prior.expiries != null) {
+            run.prior.basis = steps.lastWrite();
+        }
+        if (lock != null) {
+            lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.prior.earliestLiveMicros);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,482 @@
+package dev.varve.commands;
+
+import dev.varve.commands.HeldLock.State;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockId;
+import dev.varve.commands.shards.PreparedRow;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.Slice;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.CommitRevision;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.SpaceClaim;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The participant's side of the protocol between shards: it grants locks, prepares, and finishes. Each method is the
+ * answer to one message or event of {@code docs/architecture-shards.md}. Messages may be late or repeated.
+ *
+ * <p>A lock that is not prepared may end at any time. <b>A prepared lock ends only by the outcome from the home</b>, or
+ * with the epoch, and then the next leader rebuilds it. Guarded by the sequencer's lock. Callers that it gets are
+ * called without that lock.
+ */
+final class Participant {
+
+    /** A lock that is not prepared ends after so long without a renewal. */
+    private static final long UNRENEWED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** Commands do not wait for a prepared row of this age. */
+    private static final long STALLED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private static final long ASK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** A caller that has waited so long for a lock is told to ask again. So no call takes long. */
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private static final ShardReply DONE = new ShardReply.Done(0);
+    private static final byte[] NOTHING = {};
+
+    /** A prepared row of the applied state. */
+    record Found(PreparedRow row, long revision) {}
+
+    private final ShardLeader leader;
+    private final WriteSequencer.Steps steps;
+    private final Map<AttemptId, HeldLock> locks = new LinkedHashMap<>();
+
+    /** The locks that are prepared, in the order of their revisions. */
+    private final Set<HeldLock> prepared = new LinkedHashSet<>();
+
+    private long lastNumber;
+
+    Participant(ShardLeader leader) {
+        this.leader = leader;
+        this.steps = leader.steps;
+    }
+
+    // ---- Step 1: lock ----
+
+    void lock(ShardRequest.Lock request, Consumer<ShardReply> caller) {
+        HeldLock lock = locks.get(request.attempt());
+        if (lock != null && request.waits() && !lock.waits && !lock.isPrepared()) {
+            end(lock); // The attempt has given up its try, and the message about that is late.
+            lock = null;
+        }
+        if (!isOwn(request.keys(), request.ranges())) {
+            reply(caller, new ShardReply.Moved(leader.descriptor()));
+            return;
+        } else if (lock == null) {
+            lock = newLock(request.attempt(), request.tenant(), request.keys(), request.ranges(), request.waits());
+            if (!request.waits() && steps.overlay().hasWaiting(lock.holder)) {
+                reply(caller, new ShardReply.Busy());
+                return;
+            } else if (!steps.admission().enter(lock.holder)) {
+                reply(caller, ShardReply.of(steps.admission().overloaded(request.tenant())));
+                return;
+            }
+            enter(lock);
+        }
+        if (lock.isPrepared() || (lock.state == State.WAITING && !request.waits())) {
+            reply(caller, new ShardReply.Busy());
+            return;
+        }
+        lock.sinceNanos = steps.state().nanos();
+        if (lock.state == State.HELD) {
+            show(lock, request.keys(), request.ranges(), caller);
+        } else {
+            lock.callers.add(caller);
+            failStalled();
+        }
+    }
+
+    private boolean isOwn(List<byte[]> keys, List<KeyRange> ranges) {
+        Descriptor shard = leader.descriptor();
+        return keys.stream().allMatch(shard::has) && ranges.stream().allMatch(shard::has);
+    }
+
+    private HeldLock newLock(
+            AttemptId attempt, Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, boolean waits) {
+        Write names = new Write();
+        keys.forEach(names::delete);
+        ranges.forEach(names::deleteRange);
+        PendingCommand holder = steps.command(names.command(ShardLeader.system(tenant)), _ -> {});
+        HeldLock lock = new HeldLock(this, attempt, new LockId(leader.term(), ++lastNumber), holder, keys, waits);
+        holder.take(lock);
+        return lock;
+    }
+
+    /** Queues the holder of a lock, which is admitted. */
+    private void enter(HeldLock lock) {
+        locks.put(lock.attempt, lock);
+        steps.waiting().enqueue(lock.holder);
+        lock.state = lock.holder.behind == 0 ? State.HELD : State.WAITING;
+        lock.sinceNanos = steps.state().nanos();
+        leader.tickLater();
+    }
+
+    /** Called when a lock that has waited is first in its queues. The shard may have been split meanwhile. */
+    void granted(HeldLock lock) {
+        if (!isOwn(lock.namedKeys, lock.ranges)) {
+            steps.refuse(lock.holder, WrongShard.failure(leader.descriptor()));
+        } else if (lock.state == State.WAITING) {
+            lock.state = State.HELD;
+            HeldLock.take(lock.callers).forEach(caller -> show(lock, lock.namedKeys, lock.ranges, caller));
+        }
+    }
+
+    void extend(ShardRequest.Extend request, Consumer<ShardReply> caller) {
+        withLock(request.attempt(), request.lock(), caller, lock -> {
+            if (isOwn(request.keys(), List.of())) {
+                show(lock, request.keys(), List.of(), caller);
+            } else {
+                reply(caller, new ShardReply.Moved(leader.descriptor()));
+            }
+        });
+    }
+
+    /** Takes the keys that a lock does not have yet, and shows all when their pending writes have ended. */
+    private void show(HeldLock lock, List<byte[]> keys, List<KeyRange> ranges, Consumer<ShardReply> caller) {
+        PendingCommand write = ranges.isEmpty() ? null : steps.lastWrite();
+        for (byte[] key : keys) {
+            HeldKey used = new HeldKey(key);
+            if (!steps.overlay().use(lock.holder, used, true)) {
+                reply(caller, new ShardReply.Busy());
+                return;
+            }
+            lock.add(key);
+            write = PendingCommand.later(write, used.writer);
+        }
+        long bytesMax = Slices.rowBytesMax(steps.state());
+        if (lock.unnamedBytes > bytesMax) {
+            reply(caller, ShardReply.of(ForeignKeys.tooLarge("lock", lock.unnamedBytes, bytesMax)));
+        } else if (!hold(lock, 0)) {
+            reply(caller, ShardReply.of(leader.lacksMemory()));
+        } else {
+            LockedRead.show(leader, lock, keys, ranges, write, caller);
+        }
+    }
+
+    /** Takes the memory of a lock and of the copies of its slice. Returns false if there is none. */
+    private boolean hold(HeldLock lock, long sliceBytes) {
+        return steps.memory()
+                .tryHold(
+                        Objects.requireNonNull(lock.holder.valueShare),
+                        lock.unnamedBytes + (1 + PendingCommand.LOG_COPIES) * sliceBytes);
+    }
+
+    /** Passes a lock to an action if it is valid. Otherwise it tells the caller that the lock is lost. */
+    void withLock(AttemptId attempt, LockId id, Consumer<ShardReply> caller, Consumer<HeldLock> action) {
+        HeldLock lock = locks.get(attempt);
+        if (lock != null
+                && lock.id.equals(id)
+                && lock.state == State.HELD
+                && (leader.hasNotExpired(lock.earliestLiveMicros) || leader.has(PlantedBug.LOCK_IGNORES_EXPIRY))) {
+            action.accept(lock);
+        } else {
+            reply(caller, new ShardReply.Lost());
+        }
+    }
+
+    void renew(ShardRequest.Renew request, Consumer<ShardReply> caller) {
+        HeldLock lock = locks.get(request.attempt());
+        if (lock != null && lock.state == State.HELD) {
+            lock.sinceNanos = steps.state().nanos();
+            if (request.idleMillis() != ShardRequest.NEVER) {
+                var _ = lock.holder.progress().advancedBefore(lock.sinceNanos, request.idleMillis());
+            }
+        }
+        reply(caller, DONE);
+    }
+
+    void confirm(ShardRequest.Confirm request, Consumer<ShardReply> caller) {
+        leader.ifStillLeading(
+                caller,
+                () -> withLock(request.attempt(), request.lock(), caller, lock -> {
+                    end(lock);
+                    reply(caller, DONE);
+                }));
+    }
+
+    void unlock(ShardRequest.Unlock request, Consumer<ShardReply> caller) {
+        HeldLock lock = locks.get(request.attempt());
+        if (lock != null && !lock.isPrepared() && (request.lock() == null || lock.id.equals(request.lock()))) {
+            end(lock);
+        }
+        reply(caller, DONE);
+    }
+
+    // ---- Step 3: prepare ----
+
+    void prepare(ShardRequest.Prepare request, Consumer<ShardReply> caller) {
+        HeldLock known = locks.get(request.attempt());
+        if (known == null || !known.isPrepared() || !known.id.equals(request.lock())) {
+            withLock(request.attempt(), request.lock(), caller, lock -> prepare(lock, request.slice(), caller));
+        } else if (known.state == State.PREPARING) {
+            known.callers.add(caller);
+        } else {
+            reply(caller, new ShardReply.Done(known.revision));
+        }
+    }
+
+    private void prepare(HeldLock lock, Slice slice, Consumer<ShardReply> caller) {
+        byte[] row = lock.row(slice).encode();
+        Proposer log = steps.proposer();
+        try {
+            if (row.length > Slices.rowBytesMax(steps.state())) {
+                throw ForeignKeys.tooLarge("store", row.length, Slices.rowBytesMax(steps.state()));
+            } else if (!hold(lock, slice.frames().length)) {
+                throw leader.lacksMemory();
+            }
+            log.reserve(slice.claim(), (long) row.length + slice.frames().length);
+        } catch (StoreException e) {
+            end(lock);
+            reply(caller, ShardReply.of(e));
+            return;
+        }
+        markPrepared(lock, State.PREPARING, slice, steps.state().revision());
+        lock.callers.add(caller);
+        byte[] key = PreparedRow.key(lock.attempt);
+        leader.write(
+                frames -> frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, key, row),
+                Long.MAX_VALUE,
+                write -> rowWritten(lock, write));
+        log.release(row.length); // The log counts the row by now. The space for the finish stays reserved.
+    }
+
+    private void markPrepared(HeldLock lock, State state, Slice slice, long revision) {
+        lock.state = state;
+        lock.slice = slice;
+        lock.revision = revision;
+        lock.sinceNanos = steps.state().nanos();
+        lock.askedNanos = lock.sinceNanos;
+        prepared.add(lock);
+    }
+
+    private void rowWritten(HeldLock lock, PendingCommand write) {
+        StoreException failure = write.failure;
+        ShardReply answer = failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(failure);
+        HeldLock.take(lock.callers).forEach(caller -> reply(caller, answer));
+        if (lock.state == State.ENDED) {
+            return;
+        } else if (failure == null) {
+            lock.state = State.PREPARED;
+            lock.revision = write.revision;
+            finishIfDecided(lock);
+        } else if (!failure.outcomeUnknown()) {
+            end(lock);
+        }
+    }
+
+    /** Returns a revision that is not above that of the oldest prepare whose finish is not in the log. */
+    long oldestPrepare() {
+        if (!prepared.isEmpty()) {
+            for (HeldLock lock : prepared) {
+                if (lock.state != State.FINISHING) {
+                    return lock.revision;
+                }
+            }
+        }
+        return Long.MAX_VALUE;
+    }
+
+    // ---- Step 5: finish ----
+
+    void finish(ShardRequest.Finish request, Consumer<ShardReply> caller) {
+        HeldLock lock = locks.get(request.attempt());
+        if (lock != null && lock.isPrepared()) {
+            lock.watchers.add(failure -> reply(caller, failure == null ? DONE : ShardReply.of(failure)));
+            learn(lock, request.revision());
+            return;
+        } else if (lock != null) {
+            end(lock); // A prepare that is late must not find it.
+        }
+        if (request.revision() == ShardRequest.Finish.ABORTED) {
+            reply(caller, DONE);
+        } else { // A deposed leader may lack the row because it has never seen it.
+            leader.ifStillLeading(caller, () -> reply(caller, DONE));
+        }
+    }
+
+    private void learn(HeldLock lock, long outcome) {
+        lock.outcome = lock.outcome == HeldLock.UNDECIDED ? outcome : lock.outcome;
+        finishIfDecided(lock);
+    }
+
+    private void finishIfDecided(HeldLock lock) {
+        if (lock.state != State.PREPARED || lock.outcome == HeldLock.UNDECIDED) {
+            return;
+        }
+        boolean commits = lock.outcome != ShardRequest.Finish.ABORTED;
+        SystemRows finish = frames -> {
+            if (commits) {
+                lock.slice.addTo(CommitRevision.add(frames, lock.outcome));
+            }
+            return frames.add(
+                    FrameKind.DELETE, frames.frames() == 0, Frames.SYSTEM, PreparedRow.key(lock.attempt), NOTHING);
+        };
+        lock.state = State.FINISHING;
+        steps.proposer().exceed(lock.outcome);
+        long earliestMicros = commits ? lock.slice.earliestMicros() : Long.MAX_VALUE;
+        PendingCommand submitted = leader.write(finish, earliestMicros, write -> finishWritten(lock, write));
+        if (submitted.ended && submitted.failure != null) {
+            lock.state = State.PREPARING; // The next write must not settle it.
+        }
+    }
+
+    private void finishWritten(HeldLock lock, PendingCommand write) {
+        StoreException failure = write.failure;
+        if (lock.state != State.ENDED && failure == null) {
+            end(lock);
+        } else if (lock.state != State.ENDED && failure != null) {
+            lock.state = failure.outcomeUnknown() ? State.PREPARING : State.PREPARED;
+            HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(failure));
+        }
+    }
+
+    // ---- Scans ----
+
+    /** Waits for the rows that are prepared by now, and have a key of a range. Passes null, or why it gave up. */
+    void awaitPrepared(KeyRange range, Consumer<@Nullable StoreException> then) {
+        List<HeldLock> awaited =
+                prepared.stream().filter(lock -> lock.overlaps(range)).toList();
+        if (awaited.isEmpty() || leader.has(PlantedBug.SCAN_IGNORES_PREPARED)) {
+            then.accept(null);
+            return;
+        }
+        int[] open = {awaited.size()};
+        for (HeldLock lock : awaited) {
+            lock.watchers.add(failure -> {
+                if (open[0] > 0 && (--open[0] == 0 || failure != null)) {
+                    open[0] = 0;
+                    then.accept(failure);
+                }
+            });
+        }
+        failStalled();
+    }
+
+    // ---- Time ----
+
+    /** Does what is due by time. Returns whether locks are left. */
+    boolean tick(long nowNanos) {
+        for (HeldLock lock : List.copyOf(locks.values())) {
+            if (lock.isPrepared()) {
+                finishIfDecided(lock);
+                askIfDue(lock, nowNanos);
+            } else if (nowNanos - lock.sinceNanos > UNRENEWED_NANOS) {
+                end(lock);
+            } else if (nowNanos - lock.sinceNanos >= POLL_NANOS) {
+                int idleMillis = lock.holder.progress().idleMillis(nowNanos, ShardRequest.NEVER);
+                HeldLock.take(lock.callers).forEach(caller -> reply(caller, new ShardReply.Waiting(idleMillis)));
+            }
+        }
+        failStalled();
+        return !locks.isEmpty();
+    }
+
+    private void askIfDue(HeldLock lock, long nowNanos) {
+        if (lock.outcome == HeldLock.UNDECIDED && nowNanos - lock.askedNanos >= ASK_NANOS) {
+            lock.askedNanos = nowNanos;
+            leader.call(lock.attempt.home(), new ShardRequest.Ask(lock.attempt), reply -> {
+                if (reply instanceof ShardReply.Done outcome) {
+                    learn(lock, outcome.revision());
+                }
+            });
+        }
+    }
+
+    /** Fails the commands that wait for a prepared row whose home does not answer. */
+    void failStalled() {
+        if (prepared.isEmpty()) {
+            return;
+        }
+        long now = steps.state().nanos();
+        if (now - prepared.iterator().next().sinceNanos <= STALLED_NANOS) {
+            return;
+        }
+        for (HeldLock lock : List.copyOf(prepared)) {
+            if (now - lock.sinceNanos > STALLED_NANOS) {
+                failWaiters(lock);
+            }
+        }
+    }
+
+    private void failWaiters(HeldLock lock) {
+        List<PendingCommand> waiters = steps.overlay().waitingFor(lock.holder);
+        if (waiters.isEmpty() && lock.watchers.isEmpty()) {
+            return;
+        }
+        StoreException stalled = new StoreException(
+                StoreException.Kind.BLOCKED,
+                "a key is locked by a write across shards, whose outcome shard " + lock.attempt.home()
+                        + " has not told for more than two seconds; nothing was written. Try again when that shard has"
+                        + " a leader (`varve shards list`)");
+        waiters.forEach(waiter -> steps.refuse(waiter, stalled));
+        HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(stalled));
+    }
+
+    // ---- Ending ----
+
+    private void end(HeldLock lock) {
+        if (lock.state != State.ENDED) {
+            steps.waiting().dequeue(lock.holder);
+            steps.admission().leave(lock.holder);
+            ended(lock, null);
+        }
+    }
+
+    /**
+     * Called when the holder of a lock has left the sequencer.
+     *
+     * @param reason null if the lock was unlocked or finished
+     */
+    void ended(HeldLock lock, @Nullable StoreException reason) {
+        lock.state = State.ENDED;
+        locks.remove(lock.attempt, lock);
+        if (prepared.remove(lock)) {
+            steps.proposer().release(lock.slice.frames().length);
+        }
+        ShardReply answer = reason == null ? new ShardReply.Lost() : ShardReply.of(reason);
+        HeldLock.take(lock.callers).forEach(caller -> reply(caller, answer));
+        HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(reason));
+    }
+
+    private void reply(Consumer<ShardReply> caller, ShardReply answer) {
+        steps.later(() -> caller.accept(answer));
+    }
+
+    // ---- Epochs ----
+
+    /** Rebuilds the locks and the reserved space of the prepared rows. No limit refuses that. */
+    void resume(List<Found> rows) {
+        for (Found found :
+                rows.stream().sorted(Comparator.comparingLong(Found::revision)).toList()) {
+            PreparedRow row = found.row;
+            HeldLock lock = newLock(row.attempt(), Tenant.SYSTEM, row.keys(), row.ranges(), false);
+            steps.admission().charge(lock.holder);
+            var _ = hold(lock, row.slice().frames().length);
+            steps.proposer().reserve(SpaceClaim.DELETES, row.slice().frames().length);
+            enter(lock);
+            markPrepared(lock, State.PREPARED, row.slice(), found.revision);
+            lock.askedNanos -= ASK_NANOS;
+        }
+    }
+
+    void suspend(StoreException reason) {
+        List.copyOf(locks.values()).forEach(lock -> steps.refuse(lock.holder, reason));
+    }
+}

@@ -1,0 +1,484 @@
+package dev.varve.commands;
+
+import dev.varve.commands.shards.DecisionRow;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.PreparedRow;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.storage.Entry;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.PreparedWrite;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes a {@link WriteSequencer} that of a shard: {@code docs/architecture-shards.md}. It keeps foreign keys out, and
+ * takes the messages of other nodes and the orders of jobs. The {@link Coordinator} is the home's side of a spanning
+ * write, and the {@link Participant} the other one. Until the shard has a descriptor, this object sends nothing and
+ * sets no timer.
+ *
+ * <p>The public methods are thread-safe, and never block. The sequencer's lock guards everything else.
+ */
+public final class ShardLeader {
+
+    /** The pause between two looks at what is due by time. */
+    private static final long TICK_MILLIS = 250;
+
+    /** The Raft group of the shard. No method may block. */
+    public interface Group {
+
+        /** Returns false for a root that has not been split, by what its manifest says. */
+        boolean isSharded();
+
+        /** Returns the term in which this node leads, or 0. */
+        long term();
+
+        /** Makes a ReadIndex round, and tells whether it has succeeded. It may succeed on any node. */
+        void readIndex(Consumer<Boolean> succeeded);
+
+        /** Lets another node lead, since this one cannot read the rows that a leader needs. */
+        void handOver(StoreException reason);
+    }
+
+    /** The rows from which an epoch begins. */
+    record Rows(Descriptor descriptor, List<Participant.Found> prepared, List<Coordinator.Decision> decisions) {}
+
+    final int id;
+    final WriteSequencer.Steps steps;
+    final ShardCalls calls;
+
+    /** The threads for the runs of spanning writes. They wait for reads, which need other threads of the pool. */
+    final ThreadShare runs;
+
+    private final Group group;
+    private final Coordinator coordinator;
+    private final Participant participant;
+
+    /** Written under the lock. It includes every split that has ended. */
+    private volatile Descriptor descriptor = Descriptor.UNSHARDED;
+
+    /** Why this node decides nothing now, or null. */
+    private @Nullable StoreException refusal = notLeading();
+
+    private long term;
+    private long epoch;
+
+    /** The latest {@link ExpiryTime} that this node has proposed. */
+    private long loggedMicros;
+
+    private @Nullable Split split;
+    private boolean ticks;
+
+    /** Set only by tests. */
+    @Nullable
+    PlantedBug bug;
+
+    ShardLeader(int id, WriteSequencer.Steps steps, ShardCalls calls, Group group, ThreadShare runs) {
+        this.id = id;
+        this.steps = steps;
+        this.calls = calls;
+        this.group = group;
+        this.runs = runs;
+        this.coordinator = new Coordinator(this);
+        this.participant = new Participant(this);
+    }
+
+    // ---- For other nodes and jobs ----
+
+    /**
+     * Answers a message.
+     *
+     * @param caller is called once, without a lock, within three seconds unless the log or a disk stalls
+     */
+    public void handle(ShardRequest request, Consumer<ShardReply> caller) {
+        steps.locked(() -> {
+            if (refusal != null || !descriptor.isSharded()) {
+                reply(caller, ShardReply.of(refusal == null ? notLeading() : refusal));
+                return;
+            }
+            switch (request) {
+                case ShardRequest.Lock lock -> participant.lock(lock, caller);
+                case ShardRequest.Extend extend -> participant.extend(extend, caller);
+                case ShardRequest.Get get ->
+                    participant.withLock(
+                            get.attempt(), get.lock(), caller, lock -> LockedRead.get(this, lock, get, caller));
+                case ShardRequest.Walk walk ->
+                    participant.withLock(
+                            walk.attempt(), walk.lock(), caller, lock -> LockedRead.walk(this, lock, walk, caller));
+                case ShardRequest.Scan scan -> ifStillLeading(caller, () -> scan(scan, caller));
+                case ShardRequest.Renew renew -> participant.renew(renew, caller);
+                case ShardRequest.Confirm confirm -> participant.confirm(confirm, caller);
+                case ShardRequest.Unlock unlock -> participant.unlock(unlock, caller);
+                case ShardRequest.Prepare prepare -> participant.prepare(prepare, caller);
+                case ShardRequest.Finish finish -> participant.finish(finish, caller);
+                case ShardRequest.Ask ask -> reply(caller, coordinator.outcome(ask.attempt()));
+                case ShardRequest.Raise raise -> raise(raise.floor(), caller);
+            }
+        });
+    }
+
+    private void scan(ShardRequest.Scan scan, Consumer<ShardReply> caller) {
+        participant.awaitPrepared(scan.range(), failure -> {
+            if (failure == null) {
+                LockedRead.scan(this, scan, caller);
+            } else {
+                reply(caller, ShardReply.of(failure));
+            }
+        });
+    }
+
+    private void raise(long floor, Consumer<ShardReply> caller) {
+        submit(
+                write -> steps.proposer().raise(floor, write),
+                Long.MAX_VALUE,
+                write -> reply(
+                        caller,
+                        write.failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(write.failure)));
+    }
+
+    /** Lets every write that is decided from now on exceed a revision; see {@link Proposer#exceed}. */
+    public void exceed(long floor) {
+        if (descriptor.isSharded()) { // Any other log has no floors.
+            steps.proposer().exceed(floor);
+        }
+    }
+
+    /**
+     * Splits this shard by one write. The cluster must have the level of shards. The order may be repeated: it succeeds
+     * if the shard has this child. It fails with {@link WrongShard} if the descriptor has another version.
+     *
+     * @param key the first key of the child; null enables shards, on the root
+     * @param members the present members, which become those of the child
+     */
+    public void split(
+            long expectedVersion, byte @Nullable [] key, int child, List<String> members, Consumer<Outcome> callback) {
+        order(callback, () -> {
+            if (descriptor.children().stream().anyMatch(known -> known.id() == child)) {
+                steps.later(() -> callback.accept(new Outcome.Committed(0)));
+                return;
+            }
+            requireVersion(expectedVersion);
+            if (child <= id) {
+                throw new StoreException(
+                        StoreException.Kind.INVALID_ARGUMENT, "shard " + id + " cannot have the child " + child);
+            } else if (split != null) {
+                throw new StoreException(StoreException.Kind.OVERLOADED, "shard " + id + " is being split already");
+            }
+            Split next = new Split(this, descriptor.split(key, child, members), callback);
+            split = next;
+            next.start();
+            tickLater();
+        });
+    }
+
+    /**
+     * Deletes the foreign keys of this shard, and the rows that it has inherited and does not need. The order may be
+     * repeated. It fails with {@link WrongShard} if the descriptor has another version.
+     */
+    public void trim(long expectedVersion, Consumer<Outcome> callback) {
+        order(callback, () -> {
+            requireVersion(expectedVersion);
+            Descriptor shard = descriptor;
+            if (!shard.isSharded()) {
+                throw new StoreException(StoreException.Kind.INVALID_ARGUMENT, "the cluster has no shards to trim");
+            }
+            write(
+                    frames -> Split.addTrim(frames, shard),
+                    Long.MAX_VALUE,
+                    write -> steps.later(() -> callback.accept(write.outcome())));
+        });
+    }
+
+    private void order(Consumer<Outcome> callback, Runnable order) {
+        steps.locked(() -> {
+            try {
+                if (refusal != null) {
+                    throw refusal;
+                }
+                order.run();
+            } catch (StoreException e) {
+                steps.later(() -> callback.accept(new Outcome.Failed(e)));
+            }
+        });
+    }
+
+    private void requireVersion(long expected) {
+        if (descriptor.version() != expected) {
+            throw WrongShard.failure(descriptor);
+        }
+    }
+
+    /** @param after the descriptor if the split is committed */
+    void splitEnded(Split ended, @Nullable Descriptor after, @Nullable StoreException failure) {
+        if (split != ended) {
+            return; // Its epoch has ended.
+        }
+        split = null;
+        if (after != null) {
+            adopt(after);
+        } else if (failure != null && failure.outcomeUnknown()) {
+            refusal = notLeading(); // Nobody here knows the range. The epoch ends soon.
+        }
+    }
+
+    private void adopt(Descriptor next) {
+        descriptor = next;
+        if (next.isSharded()) {
+            steps.later(() -> calls.learn(next));
+        }
+    }
+
+    // ---- For the sequencer ----
+
+    /** Any thread may call this. */
+    Descriptor descriptor() {
+        return descriptor;
+    }
+
+    /** Called for a command that is first on its keys. Returns whether the sequencer decides it as usual. */
+    boolean takeTurn(PendingCommand pending) {
+        Role role = pending.role;
+        if (refusal != null) {
+            steps.refuse(pending, refusal);
+            return false;
+        } else if (has(PlantedBug.PUT_FOLLOWS_SPLIT) && pending.waiting && role == null && pending.isPlain()) {
+            return true;
+        } else if (split != null && split.isProposed()) {
+            steps.waiting().awaitEnd(pending, split.command);
+            return false;
+        } else if (role != null && !(role instanceof SpanningWrite)) {
+            return role.takeTurn();
+        } else if (!descriptor.isSharded() || pending.command.staysInShard()) {
+            return true;
+        } else if (role == null && pending.liesIn(descriptor)) {
+            return true;
+        } else if (!descriptor.has(pending.command.homeKey())) {
+            steps.refuse(pending, WrongShard.failure(descriptor));
+            return false;
+        }
+        return (role == null ? coordinator.adopt(pending) : role).takeTurn();
+    }
+
+    /** Called when a command has begun to wait for its keys. */
+    void queued() {
+        participant.failStalled();
+    }
+
+    /** Called when the run of an ordinary command has met a foreign key. */
+    void span(PendingCommand pending) {
+        var _ = coordinator.adopt(pending);
+        steps.waiting().awaitTurn(pending);
+    }
+
+    /** Returns what a new run knows of other shards, or null if there are none. */
+    @Nullable
+    ForeignKeys foreignKeys(PendingCommand pending, PriorState prior) {
+        return descriptor.isSharded()
+                ? new ForeignKeys(this, prior, pending.role == null ? null : pending.role.locks())
+                : null;
+    }
+
+    /** Lets a slow run wait for the rows that are prepared by now. Returns why it cannot, or null. Takes the lock. */
+    @Nullable
+    StoreException awaitPrepared(KeyRange range, PriorState prior) {
+        CompletableFuture<Optional<StoreException>> end = new CompletableFuture<>();
+        steps.locked(() -> participant.awaitPrepared(range, failure -> end.complete(Optional.ofNullable(failure))));
+        if (end.isDone()) {
+            return end.join().orElse(null);
+        }
+        prior.beforeDisk();
+        Optional<StoreException> failure = calls.await(end);
+        var _ = prior.afterWait();
+        return failure.orElse(null);
+    }
+
+    void timeLogged(long micros) {
+        loggedMicros = Math.max(loggedMicros, micros);
+    }
+
+    /** Reads the rows for the next epoch, without the lock. Returns null, and hands over, if that fails. */
+    @Nullable
+    Rows read() {
+        StateReader state = steps.state();
+        try {
+            Entry row = state.lookupNote(Descriptor.key(id), false).entry();
+            if (row == null && id != Descriptor.ROOT) {
+                throw new StoreException(StoreException.Kind.CORRUPTION, "shard " + id + " has no descriptor");
+            }
+            Rows rows = new Rows(
+                    row == null ? Descriptor.UNSHARDED : Descriptor.decode(row.value()),
+                    new ArrayList<>(),
+                    new ArrayList<>());
+            if (row != null) {
+                state.forEachNote(
+                        new byte[] {PreparedRow.KIND},
+                        new byte[] {PreparedRow.KIND + 1},
+                        each -> rows.prepared.add(
+                                new Participant.Found(PreparedRow.decode(each.key(), each.value()), each.revision())));
+                state.forEachNote(
+                        DecisionRow.bound(id),
+                        DecisionRow.bound(id + 1),
+                        each -> rows.decisions.add(Coordinator.Decision.of(each)));
+            }
+            return rows;
+        } catch (StoreException e) {
+            if (id == Descriptor.ROOT && !group.isSharded()) { // Damage in other rows must not stop such a cluster.
+                return new Rows(Descriptor.UNSHARDED, List.of(), List.of());
+            }
+            group.handOver(e);
+            return null;
+        }
+    }
+
+    void resume(Rows rows, long newTerm) {
+        term = newTerm;
+        epoch++;
+        refusal = null;
+        adopt(rows.descriptor);
+        steps.proposer().settleUpTo(participant::oldestPrepare);
+        participant.resume(rows.prepared);
+        coordinator.resume(rows.decisions);
+        if (!rows.prepared.isEmpty() || !rows.decisions.isEmpty()) {
+            after(0, this::tick);
+        }
+    }
+
+    void suspend(StoreException reason) {
+        refusal = reason;
+        split = null;
+        coordinator.suspend(reason);
+        participant.suspend(reason);
+    }
+
+    // ---- For the coordinator and the participant ----
+
+    long term() {
+        return term;
+    }
+
+    boolean has(PlantedBug planted) {
+        return bug == planted;
+    }
+
+    /** Returns whether the log has let no deadline pass from this one on. */
+    boolean hasNotExpired(long deadlineMicros) {
+        return deadlineMicros > loggedMicros;
+    }
+
+    /** Returns a sender whose rights the other node has checked. */
+    static Sender system(Tenant tenant) {
+        return new Sender(Sender.SYSTEM.user(), Sender.SYSTEM.usersRevision(), 0, tenant);
+    }
+
+    /** Runs an action after a ReadIndex round, if this node still leads in this term and epoch. */
+    void ifStillLeading(Consumer<ShardReply> caller, Runnable action) {
+        long asked = epoch;
+        long askedTerm = term;
+        steps.later(() -> group.readIndex(succeeded -> {
+            boolean leads = succeeded && group.term() == askedTerm;
+            steps.locked(() -> {
+                if (leads && refusal == null && epoch == asked) {
+                    action.run();
+                } else {
+                    reply(caller, ShardReply.of(notLeading()));
+                }
+            });
+        }));
+    }
+
+    /** Sends a request, and takes the reply under the lock. */
+    void call(int shard, ShardRequest request, Consumer<ShardReply> then) {
+        steps.later(() -> calls.call(shard, request, reply -> steps.locked(() -> then.accept(reply))));
+    }
+
+    /** Runs an action under the lock, after a delay. */
+    void after(long millis, Runnable action) {
+        steps.later(() -> calls.later(() -> steps.locked(action), millis));
+    }
+
+    /**
+     * Proposes frames that no limit refuses.
+     *
+     * @param earliestMicros the earliest deadline that gets a row, or the largest number
+     * @param ended is called under the lock, but not within this call
+     */
+    PendingCommand write(SystemRows frames, long earliestMicros, Consumer<PendingCommand> ended) {
+        return submit(write -> write.prepare(steps.proposer(), new WriteBatch(), frames), earliestMicros, ended);
+    }
+
+    private PendingCommand submit(
+            Function<PendingCommand, PreparedWrite> encoder, long earliestMicros, Consumer<PendingCommand> ended) {
+        PendingCommand write = steps.command(new Write().command(Sender.SYSTEM), _ -> {});
+        write.role = new Role() {
+            @Override
+            public void written(PendingCommand own) {
+                ended.accept(own);
+            }
+        };
+        PreparedWrite encoded = encoder.apply(write);
+        steps.admission().charge(write);
+        steps.propose(
+                write,
+                new Effects(
+                        new WriteBatch(),
+                        Map.of(),
+                        null,
+                        steps.proposer(),
+                        encoded,
+                        List.of(),
+                        null,
+                        earliestMicros,
+                        0));
+        return write;
+    }
+
+    void tickLater() {
+        if (!ticks) {
+            ticks = true;
+            after(TICK_MILLIS, () -> {
+                ticks = false;
+                tick();
+            });
+        }
+    }
+
+    private void tick() {
+        if (refusal != null) {
+            return;
+        }
+        long now = steps.state().nanos();
+        Progress.spread(steps.overlay().waitingCommands());
+        if (split != null) {
+            split.tick(now);
+        }
+        boolean hasLocks = participant.tick(now);
+        boolean hasDecisions = coordinator.tick(now, split == null || !split.isProposed());
+        if (hasLocks || hasDecisions || split != null) {
+            tickLater();
+        }
+    }
+
+    private void reply(Consumer<ShardReply> caller, ShardReply answer) {
+        steps.later(() -> caller.accept(answer));
+    }
+
+    StoreException lacksMemory() {
+        return new StoreException(StoreException.Kind.OVERLOADED, "its leader lacks memory for further writes");
+    }
+
+    private static StoreException notLeading() {
+        return new StoreException(StoreException.Kind.NO_LEADER, "this node is not the leader; nothing was written");
+    }
+}

@@ -1,0 +1,164 @@
+package dev.varve.commands;
+
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.DecisionRow;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.Slice;
+import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.PreparedWrite;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.WriteCallback;
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.SpaceClaim;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stands for the log in the run of a {@link SpanningWrite}. It encodes the write as a whole, and gives each frame to
+ * the shard of its key. Rows and deadline rows go with their key, and a message with the name of its channel. A range
+ * delete is clipped to each shard. The request row stays in the home.
+ *
+ * <p>The write that the run gets is the decision: the slice of the home, and the decision row. One thread at a time
+ * uses this object, as the run does.
+ */
+final class Slices implements Proposer {
+
+    private static final byte[] UNBOUNDED = {};
+
+    private final Proposer log;
+    private final StateReader state;
+    private final AttemptId attempt;
+    private final Descriptor home;
+    private final LockSet locks;
+    private final Map<Integer, Slice> slices = new HashMap<>();
+    private List<Integer> participants = List.of();
+    private SpaceClaim homeClaim = SpaceClaim.DELETES;
+    private long homeBytes;
+
+    Slices(Proposer log, StateReader state, AttemptId attempt, Descriptor home, LockSet locks) {
+        this.log = log;
+        this.state = state;
+        this.attempt = attempt;
+        this.home = home;
+        this.locks = locks;
+    }
+
+    /** Returns the most that a prepared row may have. It lists the keys beside the changes. */
+    static long rowBytesMax(StateReader state) {
+        return 2L * state.limits().writeBytesMax();
+    }
+
+    @Override
+    public PreparedWrite prepare(
+            WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback) {
+        long bytes = CollectionChanges.limitedBytes(batch);
+        if (bytes > state.batchBytesMax()) {
+            throw ForeignKeys.tooLarge("store", bytes, state.batchBytesMax());
+        }
+        FrameEncoder whole = batch.isEmpty() ? new FrameEncoder(0) : log.encode(batch);
+        if (rows != null) {
+            rows.addTo(whole);
+        }
+        List<Descriptor> shards = new ArrayList<>(List.of(home));
+        locks.shards().stream().map(ShardReply.Locked::descriptor).forEach(shards::add);
+        Map<Integer, FrameEncoder> frames = new HashMap<>();
+        shards.forEach(shard -> frames.put(shard.id(), new FrameEncoder(0)));
+        Slice.forEach(whole.payload(), frame -> deal(frame, shards, frames));
+
+        boolean shrinks = whole.claim() == SpaceClaim.SHRINKING;
+        frames.forEach((shard, own) -> slices.put(shard, Slice.of(own, shrinks)));
+        participants = shards.stream().skip(1).map(Descriptor::id).toList();
+        for (Slice slice : slices.values()) {
+            if (slice.frames().length > rowBytesMax(state)) {
+                throw ForeignKeys.tooLarge("store", slice.frames().length, rowBytesMax(state));
+            }
+        }
+        Slice own = of(home.id());
+        slices.remove(home.id());
+        homeClaim = own.claim();
+        homeBytes = own.frames().length;
+        return log.prepare(new WriteBatch(), write -> addDecision(own.addTo(write)), durability, callback);
+    }
+
+    private void deal(FrameCursor frame, List<Descriptor> shards, Map<Integer, FrameEncoder> frames) {
+        if (frame.keyspace() != Frames.USER || frame.kind() != FrameKind.RANGE_DELETE) {
+            byte[] key = keyOf(frame);
+            int shard = key == null || home.has(key)
+                    ? home.id()
+                    : locks.lockOf(key).descriptor().id();
+            Slice.copy(frame, encoder(frames, shard));
+            return;
+        }
+        KeyRange range = new KeyRange(frame.key(), frame.valueLength() == 0 ? null : frame.value());
+        if (range.isEmpty()) {
+            Slice.copy(frame, encoder(frames, home.id()));
+        }
+        for (Descriptor shard : shards) {
+            KeyRange part = shard.clip(range);
+            if (!part.isEmpty()) {
+                addRangeDelete(encoder(frames, shard.id()), Frames.USER, part);
+            }
+        }
+    }
+
+    private static FrameEncoder encoder(Map<Integer, FrameEncoder> frames, int shard) {
+        return frames.computeIfAbsent(shard, _ -> new FrameEncoder(0));
+    }
+
+    /** Returns the key with which a frame goes, or null if it stays in the home. */
+    private static byte @Nullable [] keyOf(FrameCursor frame) {
+        byte[] key = frame.key();
+        return switch (frame.keyspace()) {
+            case Frames.ROWS -> RowKeys.key(key);
+            case Frames.SYSTEM -> DeadlineRow.isRow(key) ? DeadlineRow.key(key) : null;
+            default -> key;
+        };
+    }
+
+    /** Adds the delete of a range that is not empty to a client write. */
+    static void addRangeDelete(FrameEncoder write, int keyspace, KeyRange range) {
+        byte[] end = range.end() == null ? UNBOUNDED : range.end();
+        write.add(FrameKind.RANGE_DELETE, write.frames() == 0, keyspace, Descriptor.start(range), end);
+    }
+
+    private FrameEncoder addDecision(FrameEncoder write) {
+        if (participants.isEmpty()) { // The command has only scanned other shards.
+            return write;
+        }
+        byte[] row = new DecisionRow(attempt, participants).encode();
+        return write.add(FrameKind.PUT, write.frames() == 0, Frames.SYSTEM, DecisionRow.key(attempt), row);
+    }
+
+    @Override
+    public boolean othersLackSpace() {
+        return log.othersLackSpace();
+    }
+
+    /** Returns the slice of a participant. */
+    Slice of(int shard) {
+        return slices.getOrDefault(shard, Slice.EMPTY);
+    }
+
+    List<Integer> participants() {
+        return participants;
+    }
+
+    SpaceClaim homeClaim() {
+        return homeClaim;
+    }
+
+    long homeBytes() {
+        return homeBytes;
+    }
+}

@@ -1,0 +1,381 @@
+package dev.varve.commands;
+
+import dev.varve.commands.PendingCommand.Follower;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.Setback;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A command with keys in several shards, on the leader of its home. Each attempt takes the steps 1 to 4 of
+ * {@code docs/architecture-shards.md}: lock, run, prepare, decide. The {@link Coordinator} takes the further ones.
+ *
+ * <p>The command's place in the queues of the {@link Overlay} is its lock in the home, and a {@link LockSet} has the
+ * others. Before the command waits for a key or for memory in the home, it ends its attempt. Guarded by the sequencer's
+ * lock.
+ */
+final class SpanningWrite implements Role {
+
+    private enum State {
+        /** The attempt takes its locks. */
+        LOCKING,
+        /** It holds all locks, and its runs may begin. */
+        LOCKED,
+        /** Its run writes nothing, and it waits for the commit of what the run has read. */
+        ANSWERED,
+        /** The participants confirm their locks, or prepare. */
+        VOTING,
+        /** The decision is proposed. */
+        DECIDING
+    }
+
+    private final ShardLeader leader;
+    private final WriteSequencer.Steps steps;
+    private final Coordinator coordinator;
+    private final PendingCommand pending;
+    private int attempts;
+
+    /** Null between attempts. */
+    private @Nullable Attempt attempt;
+
+    /** Why the last attempt has ended. */
+    private @Nullable Setback setback;
+
+    private boolean ended;
+
+    SpanningWrite(ShardLeader leader, Coordinator coordinator, PendingCommand pending) {
+        this.leader = leader;
+        this.steps = leader.steps;
+        this.coordinator = coordinator;
+        this.pending = pending;
+    }
+
+    private final class Attempt implements LockSet.Owner {
+        final AttemptId id = coordinator.begin();
+        final Descriptor home = leader.descriptor();
+        final LockSet locks = new LockSet(leader.calls, id, pending.tenant(), this);
+        final Progress progress = pending.progress();
+        State state = State.LOCKING;
+
+        /** Continues the locking when the command is first in its home again. */
+        @Nullable
+        Runnable entered;
+
+        @Nullable
+        Slices slices;
+
+        /** The run that has ended, and whose result the attempt carries out. */
+        @Nullable
+        Run run;
+
+        /** Takes a step under the sequencer's lock, unless this attempt has ended. */
+        void step(Runnable step) {
+            steps.locked(() -> {
+                if (attempt == this) {
+                    step.run();
+                }
+            });
+        }
+
+        /** Returns the callback for a step of the lock set. */
+        Consumer<@Nullable Setback> then(Runnable next) {
+            return failed -> step(failed == null ? next : () -> repeat(failed));
+        }
+
+        Run run() {
+            return Objects.requireNonNull(run);
+        }
+
+        @Override
+        public Descriptor home() {
+            return home;
+        }
+
+        @Override
+        public boolean isLate() {
+            return pending.ifLate(steps.state()) != null;
+        }
+
+        @Override
+        public void beforeWait(boolean leavesHome) {
+            step(() -> {
+                steps.memory().reduce(pending, 0); // The holder of the lock may wait for that memory.
+                if (leavesHome) {
+                    steps.waiting().dequeue(pending);
+                }
+                pending.waitsFor(WaitObserver.Wait.KEY);
+            });
+        }
+
+        @Override
+        public void enterHome(Runnable then) {
+            step(() -> {
+                entered = then;
+                steps.waiting().awaitTurn(pending);
+            });
+        }
+
+        @Override
+        public int idleMillis() {
+            return progress.idleMillis(steps.state().nanos(), ShardRequest.NEVER);
+        }
+
+        @Override
+        public void advanced(int idleMillis) {
+            long nanos = progress.advancedBefore(steps.state().nanos(), idleMillis);
+            WaitObserver observer = pending.command.observer();
+            if (observer != null) {
+                observer.advanced(nanos);
+            }
+        }
+    }
+
+    @Override
+    public boolean takeTurn() {
+        Attempt now = attempt;
+        if (now == null) {
+            lock();
+        } else if (now.state == State.LOCKING) {
+            steps.later(Objects.requireNonNull(now.entered));
+        } else if (now.state == State.LOCKED) {
+            run(now);
+        } else {
+            confirm(now);
+        }
+        return false;
+    }
+
+    // ---- Step 1: lock ----
+
+    private void lock() {
+        if (attempts++ >= WriteSequencer.RUNS_MAX) {
+            giveUp();
+            return;
+        }
+        steps.waiting().enqueue(pending);
+        Attempt next = new Attempt();
+        attempt = next;
+        List<byte[]> keys = pending.keys().stream()
+                .filter(key -> !key.isRow())
+                .map(key -> key.key)
+                .toList();
+        List<KeyRange> ranges = pending.ranges;
+        steps.later(() -> next.locks.lock(keys, ranges, next.then(() -> {
+            next.state = State.LOCKED;
+            steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
+        })));
+    }
+
+    // ---- Step 2: run ----
+
+    private void run(Attempt now) {
+        if (now.locks.setback() != null
+                || now.home.version() != leader.descriptor().version()) {
+            repeat(now.locks.setback());
+        } else if (pending.runs >= WriteSequencer.RUNS_MAX) {
+            giveUp();
+        } else {
+            steps.startSlowRun(pending);
+        }
+    }
+
+    @Override
+    public LockSet locks() {
+        return Objects.requireNonNull(attempt).locks;
+    }
+
+    @Override
+    public Proposer proposer(Proposer log) {
+        Attempt now = Objects.requireNonNull(attempt);
+        now.slices = new Slices(log, steps.state(), now.id, now.home, now.locks);
+        return now.slices;
+    }
+
+    @Override
+    public Executor threads(Executor pool) {
+        return task -> leader.runs.execute(pool, task);
+    }
+
+    @Override
+    public boolean stopped(PriorState.Wait wait) {
+        if (wait == PriorState.Wait.SHARD) {
+            repeat(locks().setback());
+            return false;
+        } else if (wait != PriorState.Wait.COMMIT) { // A commit needs no lock and no memory.
+            abort();
+        }
+        return true;
+    }
+
+    @Override
+    public boolean ran(Run run) {
+        Attempt now = Objects.requireNonNull(attempt);
+        if (now.locks.setback() != null) {
+            repeat(now.locks.setback());
+            return false;
+        }
+        now.run = run;
+        steps.users().started(run); // A change of its user makes the run invalid until the decision.
+        if (run.effects != null) {
+            prepare(now);
+        } else if (steps.lastWrite() != null && (run.prior.basis != null || run.prior.latestExpiredMicros > 0)) {
+            now.state = State.ANSWERED; // The foreign keys must not change before these writes are committed.
+            steps.waiting().awaitEnd(pending, steps.lastWrite());
+        } else {
+            confirm(now);
+        }
+        return false;
+    }
+
+    @Override
+    public boolean keepsKeys() {
+        return attempt != null && attempt.run != null;
+    }
+
+    /** Returns whether what the run has read in the home still holds. */
+    private boolean isValid(Run run) {
+        return !run.userChanged && !steps.drops(run) && leader.hasNotExpired(run.prior.earliestLiveMicros);
+    }
+
+    /** Answers a command that writes nothing, if all its locks are still valid. */
+    private void confirm(Attempt now) {
+        now.state = State.VOTING;
+        steps.later(() -> now.locks.confirm(now.then(() -> {
+            Run run = now.run();
+            if (isValid(run)) {
+                end();
+                steps.outbox().answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), null);
+                steps.waiting().dequeue(pending);
+            } else {
+                repeat(null);
+            }
+        })));
+    }
+
+    // ---- Steps 3 and 4: prepare and decide ----
+
+    private void prepare(Attempt now) {
+        if (!steps.refuses(pending, steps.logExpiries(now.run().prior.expiries))) {
+            now.state = State.VOTING;
+            Slices slices = Objects.requireNonNull(now.slices);
+            steps.later(() -> now.locks.prepare(slices::of, now.then(() -> decide(now, slices))));
+        }
+    }
+
+    private void decide(Attempt now, Slices slices) {
+        if (!isValid(now.run())) {
+            repeat(null);
+            return;
+        }
+        Proposer log = steps.proposer();
+        try {
+            log.reserve(slices.homeClaim(), slices.homeBytes());
+        } catch (StoreException e) {
+            steps.refuse(pending, e);
+            return;
+        }
+        Effects effects = Objects.requireNonNull(now.run().effects);
+        if (steps.hasRoom(pending, effects)) {
+            now.state = State.DECIDING;
+            log.exceed(now.locks.revision());
+            steps.propose(pending, effects);
+        }
+        log.release(slices.homeBytes());
+    }
+
+    @Override
+    public void written(PendingCommand write) {
+        Attempt now = Objects.requireNonNull(attempt);
+        StoreException failure = write.failure;
+        if (failure == null || failure.outcomeUnknown()) {
+            now.locks.abandon();
+            forget(now);
+        }
+        if (failure == null) {
+            coordinator.committed(now.id, Objects.requireNonNull(now.slices).participants(), write.revision);
+        }
+        end();
+    }
+
+    // ---- Ending ----
+
+    /**
+     * Ends the attempt, and lets the command make another one.
+     *
+     * @param reason null if the home has changed under the attempt
+     */
+    private void repeat(@Nullable Setback reason) {
+        abort();
+        setback = reason;
+        long pauseMillis = reason == null ? 0 : reason.pauseMillis(attempts);
+        if (reason != null && reason.isFinal()) {
+            steps.refuse(pending, reason.failure());
+        } else if (pauseMillis == 0) {
+            steps.waiting().awaitTurn(pending);
+        } else {
+            steps.memory().reduce(pending, 0);
+            steps.waiting().dequeue(pending);
+            // Commands that have lacked each other's memory must not return together.
+            leader.after(pauseMillis + steps.state().random().nextLong(pauseMillis / 2 + 1), () -> {
+                if (!ended) {
+                    steps.waiting().awaitTurn(pending);
+                }
+            });
+        }
+    }
+
+    private void giveUp() {
+        String reason = setback == null
+                ? "other writes used its keys; nothing was written"
+                : setback.failure().getMessage();
+        steps.refuse(
+                pending,
+                new StoreException(
+                        StoreException.Kind.OVERLOADED,
+                        "the write was started " + WriteSequencer.RUNS_MAX + " times, since " + reason));
+    }
+
+    /** Ends the attempt, if there is one. It has no decision, and will never get one. */
+    private void abort() {
+        Attempt now = attempt;
+        if (now != null) {
+            coordinator.aborted(now.id);
+            steps.later(now.locks::close);
+            forget(now);
+        }
+    }
+
+    private void forget(Attempt now) {
+        if (now.run != null) {
+            steps.users().finished(now.run);
+        }
+        attempt = null;
+    }
+
+    @Override
+    public void refused(StoreException reason) {
+        end();
+    }
+
+    private void end() {
+        abort();
+        ended = true;
+        pending.waitsFor(null);
+        coordinator.ended(this);
+    }
+
+    /** Fails the command at the end of an epoch, unless the log will tell its outcome. */
+    void suspend(StoreException reason) {
+        if (attempt == null || attempt.state != State.DECIDING) {
+            steps.refuse(pending, reason);
+        }
+    }
+}

@@ -1,0 +1,526 @@
+package dev.varve.commands.shards;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.shards.ShardReply.Locked;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Stored;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiPredicate;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The locks of one attempt, in all shards but its home. They are renewed until the set is closed.
+ *
+ * <p><b>An attempt waits for a lock only in a shard whose keys lie above all shards in which it holds locks.</b> So
+ * waits lead upwards, and form no cycle. The set first tries all shards at once. If one is busy, it unlocks the higher
+ * ones, and continues in order. A key that was not named is only tried.
+ *
+ * <p>Thread-safe, but one step must end before the next one begins. Each callback gets null if the step has succeeded,
+ * and runs without a lock, on any thread.
+ */
+public final class LockSet implements AutoCloseable {
+
+    private static final long RENEW_MILLIS = 500;
+
+    /** The memory of a locked key, besides its bytes. */
+    private static final int KEY_OBJECT_BYTES = 128;
+
+    /** Values that have come with their locks are kept up to this size of the set. Others are read again. */
+    private static final int KEPT_BYTES_MAX = 1 << 20;
+
+    /** The command that makes the attempt. */
+    public interface Owner {
+
+        /** Returns whether the command has reached its deadline. */
+        boolean isLate();
+
+        /** Returns the shard whose keys the command locks by itself, and holds at first; or null. */
+        default @Nullable Descriptor home() {
+            return null;
+        }
+
+        /** The attempt is about to wait. It must free its memory, and leave its home if that lies higher. */
+        default void beforeWait(boolean leavesHome) {}
+
+        /** Waits for the keys in the home that the attempt has left. */
+        default void enterHome(Runnable entered) {
+            entered.run();
+        }
+
+        /** Returns how long ago the command has advanced, or {@link ShardRequest#NEVER}. */
+        default int idleMillis() {
+            return ShardRequest.NEVER;
+        }
+
+        /** The work for which the attempt waits has advanced so long ago. */
+        default void advanced(int idleMillis) {}
+    }
+
+    /** What the attempt locks in one shard. */
+    private static final class Part {
+        final int shard;
+
+        /** One of its keys. Ranges of shards are disjoint, so any key tells the order. */
+        final byte[] position;
+
+        final List<byte[]> keys = new ArrayList<>();
+        final List<KeyRange> ranges = new ArrayList<>(0);
+
+        /** Null unless the lock is held. */
+        volatile @Nullable Locked locked;
+
+        Part(int shard, byte[] position) {
+            this.shard = shard;
+            this.position = position;
+        }
+
+        Locked held() {
+            return Objects.requireNonNull(locked);
+        }
+    }
+
+    /** The keys of a range that one shard has, as far as this node knows. */
+    record Piece(int shard, KeyRange range) {}
+
+    final ShardCalls calls;
+    final AttemptId attempt;
+    final Tenant tenant;
+    private final Owner owner;
+
+    /** The parts of the named keys are in the order of their keys. Others follow. */
+    private final List<Part> parts = new CopyOnWriteArrayList<>();
+
+    /** The keys that were named or tried, as their locks have shown them. */
+    @GuardedBy("this")
+    private final NavigableMap<byte[], Optional<Stored>> shown = new TreeMap<>(Arrays::compareUnsigned);
+
+    @GuardedBy("this")
+    private long sizeBytes;
+
+    @GuardedBy("this")
+    private long revision;
+
+    @GuardedBy("this")
+    private boolean prepares;
+
+    /** Has this set until it is closed. So a timer does not keep a finished command in memory. */
+    private final AtomicReference<@Nullable LockSet> open = new AtomicReference<>(this);
+
+    private volatile @Nullable Setback setback;
+
+    public LockSet(ShardCalls calls, AttemptId attempt, Tenant tenant, Owner owner) {
+        this.calls = calls;
+        this.attempt = attempt;
+        this.tenant = tenant;
+        this.owner = owner;
+    }
+
+    // ---- Locking ----
+
+    /** Locks keys and ranges, as far as they lie outside the home. Called once. */
+    public void lock(List<byte[]> keys, List<KeyRange> ranges, Consumer<@Nullable Setback> done) {
+        if (!plan(keys, ranges)) {
+            done.accept(setback);
+            return;
+        }
+        renewLater();
+        if (owner.home() == null && parts.size() == 1) {
+            lockInOrder(0, -1, done);
+            return;
+        }
+        callAll(
+                parts,
+                part -> new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, false),
+                (part, reply) -> reply instanceof ShardReply.Busy || isLocked(part, part.keys, reply),
+                failed -> {
+                    if (failed == null) {
+                        unlockAboveBusy(done);
+                    } else {
+                        done.accept(failed);
+                    }
+                });
+    }
+
+    /** Groups keys and ranges by their shards. Returns false if one of these is not known. */
+    private boolean plan(List<byte[]> keys, List<KeyRange> ranges) {
+        Map<Integer, Part> byShard = new LinkedHashMap<>();
+        Descriptor home = owner.home();
+        for (byte[] key : keys) {
+            if ((home == null || !home.has(key)) && isNew(key)) {
+                Descriptor shard = shardWith(key);
+                if (shard == null) {
+                    return false;
+                }
+                byShard.computeIfAbsent(shard.id(), id -> new Part(id, key))
+                        .keys
+                        .add(key);
+            }
+        }
+        for (KeyRange range : ranges) {
+            for (Piece piece : pieces(range)) {
+                byShard.computeIfAbsent(piece.shard, id -> new Part(id, Descriptor.start(piece.range)))
+                        .ranges
+                        .add(piece.range);
+            }
+        }
+        if (setback != null) {
+            return false;
+        }
+        parts.addAll(byShard.values().stream()
+                .sorted(Comparator.comparing(part -> part.position, Arrays::compareUnsigned))
+                .toList());
+        return true;
+    }
+
+    private synchronized boolean isNew(byte[] key) {
+        boolean isNew = shown.putIfAbsent(key, Optional.of(Stored.COLD)) == null;
+        sizeBytes += isNew ? KEY_OBJECT_BYTES + key.length : 0;
+        return isNew;
+    }
+
+    /** Cuts a range at the boundaries, and leaves out the home. The result is incomplete if there is a setback. */
+    List<Piece> pieces(KeyRange range) {
+        List<Piece> pieces = new ArrayList<>();
+        Descriptor home = owner.home();
+        for (KeyRange rest = Descriptor.intersection(range, KeyRange.all()); !rest.isEmpty(); ) {
+            byte[] start = Descriptor.start(rest);
+            boolean isHome = home != null && home.has(start);
+            Descriptor shard = isHome ? home : shardWith(start);
+            if (shard == null) {
+                break;
+            } else if (!isHome) {
+                pieces.add(new Piece(shard.id(), shard.clip(rest)));
+            }
+            if (shard.range().end() == null) {
+                break;
+            }
+            rest = new KeyRange(shard.range().end(), rest.end());
+        }
+        return pieces;
+    }
+
+    /** Returns the shard of a key that the home does not have; or null, and then there is a setback. */
+    private @Nullable Descriptor shardWith(byte[] key) {
+        Descriptor shard = calls.shardWith(key);
+        if (shard != null && shard.id() != attempt.home() && shard.has(key)) {
+            return shard;
+        }
+        Descriptor home = owner.home();
+        if (home != null) {
+            calls.learn(home);
+        }
+        note(Setback.of(Setback.Next.PAUSE, "this node does not know the shard of a key yet"));
+        return null;
+    }
+
+    private void unlockAboveBusy(Consumer<@Nullable Setback> done) {
+        int busy = (int) parts.stream().takeWhile(part -> part.locked != null).count();
+        if (busy == parts.size()) {
+            done.accept(null);
+            return;
+        }
+        for (Part part : parts.stream().skip(busy).toList()) {
+            Locked locked = part.locked;
+            if (locked != null) {
+                part.locked = null;
+                tell(part, new ShardRequest.Unlock(attempt, locked.lock()));
+            }
+        }
+        Descriptor home = owner.home();
+        int belowHome = home == null
+                ? 0
+                : (int) parts.stream()
+                        .filter(part -> Arrays.compareUnsigned(part.position, Descriptor.start(home.range())) < 0)
+                        .count();
+        owner.beforeWait(busy < belowHome);
+        lockInOrder(busy, busy < belowHome ? belowHome : -1, done);
+    }
+
+    /** @param home the index of the part before which the attempt enters its home again, or -1 */
+    private void lockInOrder(int index, int home, Consumer<@Nullable Setback> done) {
+        if (index == home) {
+            owner.enterHome(() -> lockInOrder(index, -1, done));
+            return;
+        } else if (index == parts.size()) {
+            done.accept(null);
+            return;
+        } else if (isClosed() || owner.isLate()) {
+            done.accept(note(Setback.of(Setback.Next.FAIL, "the command has waited for locks until its deadline")));
+            return;
+        }
+        Part part = parts.get(index);
+        calls.call(part.shard, new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, true), reply -> {
+            if (reply instanceof ShardReply.Waiting waiting) {
+                if (waiting.idleMillis() != ShardRequest.NEVER) {
+                    owner.advanced(waiting.idleMillis());
+                }
+                lockInOrder(index, home, done);
+            } else if (isLocked(part, part.keys, reply)) {
+                lockInOrder(index + 1, home, done);
+            } else {
+                done.accept(note(part.shard, reply));
+            }
+        });
+    }
+
+    /** Takes note of a lock for some keys. Returns false if the reply is another one. */
+    private boolean isLocked(Part part, List<byte[]> keys, ShardReply reply) {
+        if (!(reply instanceof Locked locked)) {
+            return false;
+        }
+        synchronized (this) {
+            if (!isClosed()) {
+                part.locked = new Locked(locked.lock(), locked.descriptor(), locked.revision(), List.of());
+                for (int i = 0; i < keys.size(); i++) {
+                    shown.put(
+                            keys.get(i),
+                            Optional.ofNullable(locked.keys().get(i)).map(this::kept));
+                }
+                return true;
+            }
+        }
+        tell(part, new ShardRequest.Unlock(attempt, locked.lock())); // The unlock may have passed the lock.
+        return false;
+    }
+
+    private synchronized Stored kept(Stored key) {
+        if (key.value() == null || sizeBytes > KEPT_BYTES_MAX) {
+            return RemoteKeys.withoutValue(key);
+        }
+        sizeBytes += key.length();
+        return key;
+    }
+
+    private void renewLater() {
+        AtomicReference<@Nullable LockSet> set = open;
+        calls.later(() -> Optional.ofNullable(set.get()).ifPresent(LockSet::renew), RENEW_MILLIS);
+    }
+
+    private void renew() {
+        ShardRequest renew = new ShardRequest.Renew(attempt, owner.idleMillis());
+        parts.stream().filter(part -> part.locked != null).forEach(part -> tell(part, renew));
+        renewLater();
+    }
+
+    private boolean isClosed() {
+        return open.get() == null;
+    }
+
+    // ---- For reads ----
+
+    /** Returns a key as its lock has shown it, or null if it is not locked. */
+    @SuppressWarnings("NullableOptional")
+    synchronized @Nullable Optional<Stored> shown(byte[] key) {
+        return shown.get(key);
+    }
+
+    /** Tries to lock a further key, and waits for the reply. If that fails, there is a setback. */
+    void lockUnnamed(byte[] key) {
+        var _ = isNew(key);
+        List<byte[]> keys = List.of(key);
+        Part part = partWith(key);
+        ShardRequest request;
+        if (part != null) {
+            request = new ShardRequest.Extend(attempt, part.held().lock(), keys);
+        } else {
+            Descriptor shard = shardWith(key);
+            if (shard == null) {
+                return;
+            }
+            part = parts.stream()
+                    .filter(each -> each.shard == shard.id())
+                    .findAny()
+                    .orElse(null);
+            if (part != null) {
+                note(part.shard, new ShardReply.Moved(part.held().descriptor()));
+                return;
+            }
+            part = new Part(shard.id(), key);
+            parts.add(part);
+            request = new ShardRequest.Lock(attempt, tenant, keys, List.of(), false);
+        }
+        ShardReply reply = ask(part.shard, request);
+        if (!isLocked(part, keys, reply)) {
+            note(part.shard, reply);
+        }
+    }
+
+    private @Nullable Part partWith(byte[] key) {
+        for (Part part : parts) {
+            Locked locked = part.locked;
+            if (locked != null && locked.descriptor().has(key)) {
+                return part;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the lock in the shard of a key that is locked. */
+    public Locked lockOf(byte[] key) {
+        return Objects.requireNonNull(partWith(key), "a key is not locked").held();
+    }
+
+    /** Sends a request, and waits for the reply. */
+    ShardReply ask(int shard, ShardRequest request) {
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        calls.call(shard, request, reply::complete);
+        return calls.await(reply);
+    }
+
+    /** Returns the locks that are held, without their keys. Those of the named keys are in the order of the keys. */
+    public List<Locked> shards() {
+        return parts.stream().map(part -> part.locked).filter(Objects::nonNull).toList();
+    }
+
+    /** Returns the keys that the next attempt should name: the named ones, and those that were tried since. */
+    public synchronized List<byte[]> keys() {
+        return List.copyOf(shown.keySet());
+    }
+
+    /** Returns the memory of the keys and their values. */
+    public synchronized long sizeBytes() {
+        return sizeBytes;
+    }
+
+    /** Returns why the attempt cannot go on, or null. What it has read since then means nothing. */
+    public @Nullable Setback setback() {
+        return setback;
+    }
+
+    // ---- Ending ----
+
+    /** Lifts the revision of each locked shard that is below a floor. */
+    public void raise(long floor, Consumer<@Nullable Setback> done) {
+        List<Part> lower = parts.stream()
+                .filter(part -> part.locked != null && part.held().revision() < floor)
+                .toList();
+        callAll(lower, _ -> new ShardRequest.Raise(floor), this::isDone, done);
+    }
+
+    /** Has each leader confirm that its lock is still valid, and closes the set. Then all reads were of one moment. */
+    public void confirm(Consumer<@Nullable Setback> done) {
+        callAll(parts, part -> new ShardRequest.Confirm(attempt, part.held().lock()), this::isDone, failed -> {
+            if (failed == null) {
+                abandon();
+            } else {
+                close();
+            }
+            done.accept(failed);
+        });
+    }
+
+    /** Has each shard write a prepared row. */
+    public void prepare(IntFunction<Slice> slices, Consumer<@Nullable Setback> done) {
+        synchronized (this) {
+            prepares = true;
+        }
+        callAll(
+                parts,
+                part -> new ShardRequest.Prepare(attempt, part.held().lock(), slices.apply(part.shard)),
+                this::isDone,
+                done);
+    }
+
+    private synchronized boolean isDone(Part part, ShardReply reply) {
+        if (reply instanceof ShardReply.Done done) {
+            revision = Math.max(revision, done.revision());
+        }
+        return reply instanceof ShardReply.Done;
+    }
+
+    /** Returns the highest revision of the prepared rows. */
+    public synchronized long revision() {
+        return revision;
+    }
+
+    /** Ends the attempt without an effect: unlocks, and tells prepared shards that it is aborted. Repeatable. */
+    @Override
+    public void close() {
+        ShardRequest last;
+        synchronized (this) {
+            if (open.getAndSet(null) == null) {
+                return;
+            }
+            last = prepares
+                    ? new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED)
+                    : new ShardRequest.Unlock(attempt, null);
+        }
+        parts.forEach(part -> tell(part, last));
+    }
+
+    /** Closes the set without a message, because the locks have ended or now belong to a decision. */
+    public synchronized void abandon() {
+        open.set(null);
+    }
+
+    /** Returns why no further read is possible, or null. */
+    @Nullable
+    Setback obstacle() {
+        return isClosed() && setback == null ? note(Setback.of(Setback.Next.REPEAT, "the locks have ended")) : setback;
+    }
+
+    // ---- Calls ----
+
+    /** Calls some shards at once. Ends at the first reply that is not accepted. */
+    private void callAll(
+            List<Part> called,
+            Function<Part, ShardRequest> request,
+            BiPredicate<Part, ShardReply> accepts,
+            Consumer<@Nullable Setback> done) {
+        Setback obstacle = obstacle();
+        if (obstacle != null || called.isEmpty()) {
+            done.accept(obstacle);
+            return;
+        }
+        List<Part> all = List.copyOf(called);
+        AtomicInteger unanswered = new AtomicInteger(all.size());
+        for (int i = 0; i < all.size() && unanswered.get() > 0; i++) {
+            Part part = all.get(i);
+            calls.call(part.shard, request.apply(part), reply -> {
+                if (!accepts.test(part, reply)) {
+                    if (unanswered.getAndSet(-1) > 0) {
+                        done.accept(note(part.shard, reply));
+                    }
+                } else if (unanswered.decrementAndGet() == 0) {
+                    done.accept(null);
+                }
+            });
+        }
+    }
+
+    private void tell(Part part, ShardRequest request) {
+        calls.call(part.shard, request, _ -> {});
+    }
+
+    /** Takes an unexpected reply as the setback. */
+    Setback note(int shard, ShardReply reply) {
+        if (reply instanceof ShardReply.Moved moved) {
+            calls.learn(moved.descriptor());
+        }
+        return note(Setback.of(shard, reply));
+    }
+
+    /** Returns the first setback. */
+    private synchronized Setback note(Setback latest) {
+        Setback first = Objects.requireNonNullElse(setback, latest);
+        setback = first;
+        return first;
+    }
+}

@@ -1,0 +1,61 @@
+package dev.varve.commands.shards;
+
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/**
+ * The row by which a participant promises to keep the locks of an attempt until it learns the outcome, and then to
+ * write the slice: {@code docs/formats/shards.md}. Immutable.
+ *
+ * @param keys all keys that the attempt has locked in this shard, also those that it only reads
+ */
+public record PreparedRow(AttemptId attempt, List<byte[]> keys, List<KeyRange> ranges, Slice slice) {
+
+    /** The first byte of the keys of these rows. */
+    public static final byte KIND = 10;
+
+    private static final String WHAT = "a prepared row";
+
+    public static byte[] key(AttemptId attempt) {
+        return attempt.key(KIND);
+    }
+
+    /** Returns the value of the row. */
+    public byte[] encode() {
+        RowWriter out = new RowWriter();
+        out.list(keys, out::bytes).list(ranges, out::range);
+        return out.u8(slice.shrinks() ? 1 : 0).bytes(slice.frames()).finish();
+    }
+
+    /**
+     * Decodes a row.
+     *
+     * @throws StoreException of kind {@code CORRUPTION} if the bytes are no such row
+     */
+    public static PreparedRow decode(byte[] key, byte[] value) {
+        return RowReader.decode(
+                WHAT,
+                ByteBuffer.wrap(value),
+                in -> new PreparedRow(AttemptId.ofKey(key), in.list(in::bytes), in.list(in::range), slice(in)));
+    }
+
+    private static Slice slice(RowReader in) {
+        boolean shrinks = in.u8() != 0;
+        return new Slice(in.bytes(), shrinks);
+    }
+
+    /** Like {@link #decode}, but leaves out the slice. */
+    static PreparedRow decodeLocks(byte[] key, ByteBuffer value) {
+        return RowReader.decode(
+                WHAT,
+                value,
+                in -> new PreparedRow(AttemptId.ofKey(key), in.list(in::bytes), in.list(in::range), Slice.EMPTY));
+    }
+
+    /** Returns whether the row has a key of a range. */
+    public boolean overlaps(KeyRange range) {
+        return keys.stream().anyMatch(range::contains) || ranges.stream().anyMatch(range::overlaps);
+    }
+}

@@ -1,0 +1,83 @@
+package dev.varve.commands.shards;
+
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes locks for the reads of one node. A read locks its keys, reads them through {@link RemoteKeys} or from replicas,
+ * and counts only if {@link LockSet#confirm} succeeds afterwards. Thread-safe.
+ */
+public final class ReadLocks {
+
+    /** Receives the locks, which it must confirm or close, or else why there are none. It must not block. */
+    @FunctionalInterface
+    public interface Callback {
+        void locked(@Nullable LockSet locks, @Nullable StoreException failure);
+    }
+
+    private final ShardCalls calls;
+    private final long session;
+    private final AtomicLong attempts = new AtomicLong();
+
+    /** @param session a random number, drawn when the node starts */
+    public ReadLocks(ShardCalls calls, long session) {
+        this.calls = calls;
+        this.session = session;
+    }
+
+    /**
+     * Locks keys and ranges. It tries again after elections and splits, until the deadline.
+     *
+     * @param deadlineNanos on the clock of {@link ShardCalls#nanos}
+     */
+    public void lock(Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, long deadlineNanos, Callback callback) {
+        new Read(tenant, keys, ranges, deadlineNanos, callback).attempt();
+    }
+
+    private final class Read implements LockSet.Owner {
+        private final Tenant tenant;
+        private final List<byte[]> keys;
+        private final List<KeyRange> ranges;
+        private final long deadlineNanos;
+        private final Callback callback;
+        private int tries;
+
+        Read(Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, long deadlineNanos, Callback callback) {
+            this.tenant = tenant;
+            this.keys = keys;
+            this.ranges = ranges;
+            this.deadlineNanos = deadlineNanos;
+            this.callback = callback;
+        }
+
+        @Override
+        public boolean isLate() {
+            return calls.nanos() - deadlineNanos > 0;
+        }
+
+        void attempt() {
+            tries++;
+            AttemptId id = new AttemptId(AttemptId.READ, session, attempts.incrementAndGet());
+            LockSet locks = new LockSet(calls, id, tenant, this);
+            locks.lock(keys, ranges, setback -> {
+                if (setback == null) {
+                    callback.locked(locks, null);
+                    return;
+                }
+                locks.close();
+                long pauseMillis = setback.pauseMillis(tries);
+                if (setback.isFinal()
+                        || calls.nanos() + TimeUnit.MILLISECONDS.toNanos(pauseMillis) - deadlineNanos > 0) {
+                    callback.locked(null, setback.failure());
+                } else {
+                    calls.later(this::attempt, pauseMillis);
+                }
+            });
+        }
+    }
+}

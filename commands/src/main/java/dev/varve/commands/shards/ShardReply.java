@@ -1,0 +1,68 @@
+package dev.varve.commands.shards;
+
+import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The answer to a {@link ShardRequest}. Nobody may modify an array or a list. */
+@SuppressWarnings("ArrayRecordComponent") // Never compared.
+public sealed interface ShardReply {
+
+    /**
+     * The lock is held, and all earlier writes of its keys and ranges are committed.
+     *
+     * @param revision a revision of the shard that includes these writes
+     * @param keys one for each key of the request: null if it is absent or has expired, and {@link Stored#COLD} if it
+     *     cannot be read. Short values are included
+     */
+    record Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys)
+            implements ShardReply {}
+
+    /**
+     * The lock still waits.
+     *
+     * @param idleMillis how long ago the work has advanced for which it waits, or {@link ShardRequest#NEVER}
+     */
+    record Waiting(int idleMillis) implements ShardReply {}
+
+    /**
+     * Keys or rows, in the order that was asked for.
+     *
+     * @param more whether further ones may follow the last item
+     */
+    record Entries(List<Item> items, boolean more) implements ShardReply {}
+
+    /** A key or a row of {@link Entries}. */
+    record Item(byte[] key, Stored stored) {}
+
+    /** The request has succeeded. It says what the revision means, if anything. */
+    record Done(long revision) implements ShardReply {}
+
+    /** Another command holds a key, or waits for it. */
+    record Busy() implements ShardReply {}
+
+    /** The lock is not valid. */
+    record Lost() implements ShardReply {}
+
+    /** The request has a foreign key. */
+    record Moved(Descriptor descriptor) implements ShardReply {}
+
+    /** The shard has no leader, lacks memory, or has not answered. The request may have taken effect all the same. */
+    record Unavailable(String reason) implements ShardReply {}
+
+    /** The request has failed, and repeating it at once would not help. */
+    record Failed(StoreException failure) implements ShardReply {}
+
+    /** Returns the reply for a failure of the leader's sequencer. */
+    static ShardReply of(StoreException failure) {
+        Descriptor descriptor = WrongShard.of(failure);
+        if (descriptor != null) {
+            return new Moved(descriptor);
+        }
+        return switch (failure.kind()) {
+            case NO_LEADER, OUTCOME_UNKNOWN, OVERLOADED, CLOSED, LOG_FAILED -> new Unavailable(failure.getMessage());
+            default -> new Failed(failure);
+        };
+    }
+}

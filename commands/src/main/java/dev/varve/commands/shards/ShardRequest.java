@@ -1,0 +1,87 @@
+package dev.varve.commands.shards;
+
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message to the leader of a shard. It may be lost, late or repeated. Besides the replies that are named here, each
+ * may get {@link ShardReply.Unavailable} or {@link ShardReply.Failed}, and each that names a lock
+ * {@link ShardReply.Lost}. The sender has checked the rights of its user. Nobody may modify an array or a list.
+ */
+@SuppressWarnings("ArrayRecordComponent") // Never compared.
+public sealed interface ShardRequest {
+
+    /** Stands for the idle time of an attempt that has never advanced. */
+    int NEVER = Integer.MAX_VALUE;
+
+    /** Returns whether the message is small, and frees or keeps locks. It must not wait behind other calls. */
+    default boolean isUrgent() {
+        return this instanceof Renew || this instanceof Unlock || this instanceof Finish || this instanceof Ask;
+    }
+
+    /**
+     * Locks keys and ranges. The reply is {@code Locked} or {@code Moved}.
+     *
+     * @param waits whether the lock queues behind others. The reply may then be {@code Waiting}, and the sender repeats
+     *     the message to keep its place. Otherwise it may be {@code Busy}
+     */
+    record Lock(AttemptId attempt, Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, boolean waits)
+            implements ShardRequest {}
+
+    /** Tries to add keys to a lock. The reply is {@code Locked}, {@code Busy} or {@code Moved}. */
+    record Extend(AttemptId attempt, LockId lock, List<byte[]> keys) implements ShardRequest {}
+
+    /**
+     * Reads a locked key, or a row of one. The reply is {@code Entries} with at most one item.
+     *
+     * @param lengthMax the item has no longer value, unless that is a head
+     */
+    record Get(AttemptId attempt, LockId lock, boolean isRow, byte[] key, int lengthMax) implements ShardRequest {}
+
+    /** Reads the first rows of a range, which belong to a locked key. The reply is {@code Entries}. */
+    record Walk(AttemptId attempt, LockId lock, byte[] from, byte[] to, boolean descending, int itemsMax)
+            implements ShardRequest {}
+
+    /**
+     * Reads the first keys of a range without a lock, when the rows that are prepared by now are finished. The reply is
+     * {@code Entries} or {@code Moved}. Only heads have values, and no key has expired.
+     */
+    record Scan(Tenant tenant, KeyRange range, boolean descending, int itemsMax) implements ShardRequest {}
+
+    /**
+     * Keeps a lock that is not prepared. The reply is {@code Done}.
+     *
+     * @param idleMillis how long ago the attempt has advanced, or {@link #NEVER}. Commands that wait for it learn that
+     */
+    record Renew(AttemptId attempt, int idleMillis) implements ShardRequest {}
+
+    /** Asks whether a lock is still valid, after a ReadIndex round, and unlocks. The reply {@code Done} says yes. */
+    record Confirm(AttemptId attempt, LockId lock) implements ShardRequest {}
+
+    /**
+     * Ends a lock that is not prepared. The reply is {@code Done}.
+     *
+     * @param lock null for whatever lock the attempt has or waits for
+     */
+    record Unlock(AttemptId attempt, @Nullable LockId lock) implements ShardRequest {}
+
+    /** Writes a {@link PreparedRow} if the lock is valid. The reply {@code Done} has the revision of the row. */
+    record Prepare(AttemptId attempt, LockId lock, Slice slice) implements ShardRequest {}
+
+    /**
+     * Tells the outcome of an attempt. The reply {@code Done} to a commit confirms that the slice is written.
+     *
+     * @param revision the revision of the decision, or {@link #ABORTED}
+     */
+    record Finish(AttemptId attempt, long revision) implements ShardRequest {
+        public static final long ABORTED = 0;
+    }
+
+    /** Asks the home for an outcome. The reply {@code Done} has it as {@link Finish} does. Any other means "again". */
+    record Ask(AttemptId attempt) implements ShardRequest {}
+
+    /** Lifts the revision of the shard to a floor or beyond. The reply {@code Done} has the revision. */
+    record Raise(long floor) implements ShardRequest {}
+}

@@ -1,0 +1,500 @@
+package dev.varve.commands;
+
+import static dev.varve.commands.SimulatedShards.bytes;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.ReadLocks;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Single cases in three shards without faults: shard 1 has the keys below h, 2 those below p, and 3 the others. */
+class SpanningWriteTest {
+
+    private static final int REQUESTS = 1;
+    private static final int DEADLINES = 4;
+
+    private SimulatedShards cluster = new SimulatedShards(1, null).splitAt("h", "p");
+
+    /** An operation that names only its home. */
+    private record Script(String home, Consumer<KeyView> steps) implements Operation.OnKey {
+        @Override
+        public byte[] key() {
+            return bytes(home);
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            steps.accept(view);
+            return Result.of(true);
+        }
+    }
+
+    @AfterEach
+    void nothingIsLeft() {
+        cluster.dropped = (shard, request) -> false;
+        cluster.runFor(8000);
+        assertThat(cluster.violations).isEmpty();
+        for (int shard : cluster.groups.keySet()) {
+            assertThat(leader(shard).sequencer.stats().commandsInFlight()).isZero();
+            assertThat(leader(shard).sequencer.stats().bytesInFlight()).isZero();
+            assertThat(leader(shard).reservedBytes).isZero();
+        }
+    }
+
+    private SimulatedReplica leader(int shard) {
+        return Objects.requireNonNull(cluster.group(shard).leader);
+    }
+
+    private List<String> keys(int shard) {
+        return leader(shard).store.values.keySet().stream()
+                .map(key -> new String(key, UTF_8))
+                .toList();
+    }
+
+    private Answer send(Command command) {
+        Answer answer = new Answer();
+        cluster.submit(cluster.catalogue, command, answer);
+        return answer;
+    }
+
+    /** Waits for the answer, and for the finishes. */
+    private Answer await(Answer answer) {
+        cluster.runUntil(() -> answer.given);
+        cluster.runFor(20);
+        return answer;
+    }
+
+    private Answer write(Write write) {
+        return await(send(write.command(Sender.ANONYMOUS)));
+    }
+
+    private Answer run(String home, Consumer<KeyView> steps) {
+        return write(new Write().add(new Script(home, steps)));
+    }
+
+    private static Write puts(String... keys) {
+        Write write = new Write();
+        List.of(keys).forEach(key -> write.put(bytes(key), bytes(key)));
+        return write;
+    }
+
+    private static StoreException failure(Answer answer) {
+        return Objects.requireNonNull(answer.failure, answer::toString);
+    }
+
+    private LockSet lock(List<byte[]> keys, List<KeyRange> ranges) {
+        CompletableFuture<LockSet> locked = new CompletableFuture<>();
+        new ReadLocks(cluster.catalogue, cluster.stamp())
+                .lock(Tenant.ANONYMOUS, keys, ranges, Long.MAX_VALUE, (locks, failure) -> locked.complete(locks));
+        return cluster.catalogue.await(locked);
+    }
+
+    private static void fill(KeyView view, String key, int count, int valueBytes) {
+        Rows rows = view.create(bytes(key), KeyType.HASH);
+        for (int i = 0; i < count; i++) {
+            rows.add(bytes("r%04d".formatted(i)), new byte[valueBytes]);
+        }
+    }
+
+    @Test
+    void aCommandWithinOneShardSendsNoMessage() {
+        cluster.dropped = (shard, request) -> {
+            throw new AssertionError(request);
+        };
+
+        assertThat(write(puts("i", "j").increment(bytes("k"), 1)).committed).isPositive();
+    }
+
+    @Test
+    void aShardRefusesACommandWhoseHomeIsAnother() {
+        for (int shard : List.of(Descriptor.ROOT, 2)) {
+            for (Command command :
+                    List.of(Commands.put(bytes("a"), bytes("1")), Commands.transact(new Operation.DeleteAll()))) {
+                Answer answer = new Answer();
+                leader(shard).decide(command, WriteSequencer.NO_DEADLINE, answer);
+
+                assertThat(WrongShard.of(failure(await(answer))))
+                        .isEqualTo(leader(shard).store.descriptor());
+            }
+        }
+    }
+
+    @Test
+    void aRangeDeleteIsClippedToEachShard() {
+        write(puts("a", "c", "i", "q", "z"));
+        run("j", view -> fill(view, "j", 20, 1));
+
+        write(new Write()
+                .deleteRange(KeyRange.closedOpen(bytes("b"), bytes("r")))
+                .put(bytes("k"), bytes("new")));
+
+        assertThat(List.of(keys(1), keys(2), keys(3))).containsExactly(List.of("a"), List.of("k"), List.of("z"));
+        assertThat(leader(2).store.rows).isEmpty();
+        run("z", KeyView::deleteAll);
+        assertThat(List.of(keys(1), keys(2), keys(3))).allMatch(List::isEmpty);
+    }
+
+    @Test
+    void aConditionOnAForeignKeyDecides() {
+        write(puts("q"));
+        long revision =
+                Objects.requireNonNull(leader(3).store.values.get(bytes("q"))).revision();
+
+        Answer refused = write(puts("a").ifAbsent(bytes("a")).ifAbsent(bytes("q")));
+
+        assertThat(refused.failedCondition).isEqualTo(1);
+        assertThat(refused.currentRevision).isEqualTo(revision);
+        assertThat(write(puts("a").ifAbsent(bytes("a")).ifRevision(bytes("q"), revision)).committed)
+                .isGreaterThan(revision);
+    }
+
+    @Test
+    void aMessageGoesToTheShardOfItsChannel() {
+        run("a", view -> {
+            view.publish(bytes("news"), bytes("1"), false);
+            view.publish(bytes("b"), bytes("2"), false);
+            view.publish(bytes("news"), bytes("3"), true);
+        });
+
+        assertThat(leader(1).store.events).containsExactly("b=2");
+        assertThat(leader(2).store.events).containsExactly("news=1", "news=3");
+    }
+
+    @Test
+    void aDeadlineRowGoesWithItsKeyAndTheKeyExpiresBeforeItIsReplaced() {
+        write(puts("a").put(bytes("q"), bytes("1"), Duration.ofSeconds(1)));
+        assertThat(List.of(leader(1).store.count(DEADLINES), leader(3).store.count(DEADLINES)))
+                .containsExactly(0, 1);
+        cluster.runFor(1100);
+
+        assertThat(write(puts("a").increment(bytes("q"), 5)).counters).containsExactly(5);
+        assertThat(leader(3).store.events).containsExactly("expired=q");
+        assertThat(leader(3).store.count(DEADLINES)).isZero();
+    }
+
+    @Test
+    void aCollectionMovesWithItsRowsAndHasItsRanks() {
+        run(
+                "a",
+                view -> { // Within one shard these rows would go ahead in pieces.
+                    fill(view, "q", 300, 20);
+                    Objects.requireNonNull(view.rows(bytes("q"))).put(bytes("r0007"), new byte[5000]);
+                });
+        List<Object> seen = new ArrayList<>();
+
+        run("a", view -> {
+            Rows rows = Objects.requireNonNull(view.rows(bytes("q")));
+            seen.clear();
+            seen.add(rows.count(bytes("r0010"), bytes("r0250"), Long.MAX_VALUE));
+            seen.add(new String(Objects.requireNonNull(rows.suffixAt(bytes("r"), bytes("r9"), true, 99)), UTF_8));
+            view.copyKey(bytes("q"), bytes("i"));
+            view.delete(bytes("q"));
+        });
+
+        assertThat(seen).containsExactly(240L, "r0200");
+        assertThat(leader(3).store.rows).isEmpty();
+        assertThat(leader(2).store.rows.values().stream()
+                        .mapToInt(row -> row.length())
+                        .sum())
+                .isEqualTo(299 * 20 + 5000);
+    }
+
+    @Test
+    void aSpanningWriteKeepsTheLimitOfOneBatch() {
+        Operation small = new Script("a", view -> view.put(bytes("q"), bytes("1"), 0));
+        Operation large = new Script("a", view -> fill(view, "b", 100, 1000));
+        Write batch = puts("a");
+        for (int i = 0; i < 100; i++) {
+            batch.put(bytes("q" + i), new byte[1000]);
+        }
+
+        for (Command command : List.of(Commands.transact(small, large), batch.command(Sender.ANONYMOUS))) {
+            StoreException failure = failure(await(send(command)));
+            assertThat(failure.kind()).isEqualTo(StoreException.Kind.TOO_LARGE);
+            assertThat(failure).hasMessageContaining("`varve shards keep`");
+        }
+        assertThat(List.of(keys(1), keys(3))).allMatch(List::isEmpty);
+    }
+
+    @Test
+    void aScriptMayUseManyKeysThatItDoesNotName() {
+        Answer answer = run("a", view -> {
+            for (int i = 0; i < 1200; i++) {
+                view.put(bytes((i % 8 == 0 ? "q" : "b") + i), bytes("1"), 0);
+            }
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(List.of(keys(1).size(), keys(3).size())).containsExactly(1050, 150);
+    }
+
+    @Test
+    void rightsHoldForForeignKeys() {
+        Answer answer = run("a", view -> {
+            view.put(bytes("q"), bytes("1"), 0);
+            view.get(bytes("q" + SimulatedStore.FORBIDDEN));
+        });
+
+        assertThat(failure(answer).kind()).isEqualTo(StoreException.Kind.NOT_ALLOWED);
+        assertThat(keys(3)).isEmpty();
+    }
+
+    @Test
+    void noDecisionFollowsTheRemovalOfItsUser() {
+        SimulatedReplica home = leader(1);
+        cluster.dropped = (shard, request) -> {
+            if (request instanceof ShardRequest.Prepare && home.store.usersRevision == 0) {
+                home.store.usersRevision = 1;
+                home.store.removedUser = "ann";
+                SystemRows row = frames -> frames.add(FrameKind.PUT, true, Frames.SYSTEM, new byte[] {3}, new byte[8]);
+                home.decide(Command.changeUsers(row, Sender.SYSTEM), WriteSequencer.NO_DEADLINE, _ -> {});
+            }
+            return false;
+        };
+
+        Answer answer = await(send(puts("a", "q").command(new Sender("ann", 0, 0))));
+
+        assertThat(failure(answer).kind()).isEqualTo(StoreException.Kind.UNAUTHENTICATED);
+        assertThat(List.of(keys(1), keys(3))).allMatch(List::isEmpty);
+    }
+
+    @Test
+    void aFullDiskRefusesPutsButNoDeletes() {
+        write(puts("a", "q"));
+        for (int full : List.of(1, 3)) {
+            cluster.group(full).isFull = true;
+            assertThat(failure(write(puts("b", "r"))).kind()).isEqualTo(StoreException.Kind.DISK_FULL);
+            cluster.group(full).isFull = false;
+        }
+        cluster.group(3).isFull = true;
+
+        write(puts("b").delete(bytes("q")));
+
+        assertThat(List.of(keys(1), keys(3))).containsExactly(List.of("a", "b"), List.of());
+    }
+
+    @Test
+    void aRepeatedRequestTakesEffectOnce() {
+        Command command =
+                new Write().increment(bytes("i"), 1).increment(bytes("a"), 2).command(Sender.ANONYMOUS);
+        Command named = command.named(RequestId.ofClient(bytes("key"), command));
+
+        Answer first = send(named);
+        Answer second = await(send(named));
+
+        assertThat(await(first).counters).containsExactly(1, 2).isEqualTo(second.counters);
+        assertThat(List.of(leader(1).store.count(REQUESTS), leader(2).store.count(REQUESTS)))
+                .containsExactly(0, 1);
+    }
+
+    @Test
+    void commandsDoNotWaitForAHomeThatIsSilent() {
+        cluster.dropped =
+                (shard, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        assertThat(write(puts("a", "q")).committed).isPositive();
+        Answer waiting = send(Commands.put(bytes("q"), bytes("2")));
+        assertThat(write(puts("r")).committed).isPositive();
+        assertThat(waiting.given).isFalse();
+
+        assertThat(failure(await(waiting))).hasMessageContaining("whose outcome shard 1 has not told");
+        assertThat(failure(write(puts("i", "q"))).kind()).isEqualTo(StoreException.Kind.BLOCKED);
+
+        cluster.dropped = (shard, request) -> false;
+        cluster.runFor(1500);
+        assertThat(keys(3)).containsExactly("q", "r");
+    }
+
+    @Test
+    void aLockLastsWhileItIsRenewed() {
+        LockSet locks = lock(List.of(bytes("q")), List.of());
+        Answer waiting = send(puts("a", "q").command(Sender.ANONYMOUS));
+        cluster.runFor(4000);
+        assertThat(waiting.given).isFalse();
+
+        locks.abandon();
+
+        assertThat(await(waiting).committed).isPositive();
+    }
+
+    @Test
+    void aClientLearnsOfTheProgressOfTheRunThatHoldsItsForeignKey() {
+        long begin = cluster.nanos;
+        long[] advanced = {0};
+        Answer waiting = new Answer();
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void advanced(long nanos) {
+                advanced[0] = waiting.given || cluster.nanos - begin > 2_900_000_000L ? advanced[0] : nanos;
+            }
+        };
+        boolean[] sent = {false};
+
+        run("a", view -> {
+            view.put(bytes("q"), bytes("1"), 0);
+            if (!sent[0]) {
+                sent[0] = true;
+                cluster.submit(
+                        cluster.catalogue, puts("i", "q").observedBy(observer).command(Sender.ANONYMOUS), waiting);
+            }
+            for (int i = 0; i < 30; i++) {
+                cluster.runFor(100);
+                view.spend(20_000);
+            }
+        });
+
+        assertThat(await(waiting).committed).isPositive();
+        assertThat(advanced[0] - begin).isGreaterThan(1_500_000_000L);
+    }
+
+    @Test
+    void aRangeReadRaisesTheLowerShards() {
+        LockSet locks = lock(List.of(), List.of(KeyRange.atLeast(bytes("b"))));
+        long highest = locks.shards().stream()
+                .mapToLong(ShardReply.Locked::revision)
+                .max()
+                .orElseThrow();
+        CompletableFuture<Boolean> confirmed = new CompletableFuture<>();
+
+        locks.raise(highest, _ -> locks.confirm(setback -> confirmed.complete(setback == null)));
+
+        assertThat(cluster.catalogue.await(confirmed)).isTrue();
+        assertThat(locks.shards()).extracting(shard -> shard.descriptor().id()).containsExactly(1, 2, 3);
+        assertThat(List.of(1, 2, 3)).allMatch(shard -> cluster.group(shard).revision() >= highest);
+    }
+
+    @Test
+    void aLeaderThatCannotReadItsRowsHandsOver() {
+        SimulatedGroup group = cluster.group(2);
+        SimulatedReplica healthy = leader(2);
+        group.replicas.stream()
+                .filter(replica -> replica != healthy)
+                .forEach(
+                        replica -> replica.store.damage = new StoreException(StoreException.Kind.CORRUPTION, "damage"));
+
+        group.elect();
+        cluster.runFor(60_000);
+
+        assertThat(group.leader).isSameAs(healthy);
+        assertThat(write(puts("i")).committed).isPositive();
+    }
+
+    @Test
+    void aSplitGivesWayToALongCommandAndCanBeRepeated() {
+        LockSet locks = lock(List.of(bytes("q")), List.of());
+        Answer impatient = new Answer();
+        leader(3).leader.split(1, bytes("t"), 4, List.of(), impatient);
+        Answer behind = send(Commands.put(bytes("z"), bytes("1")));
+
+        assertThat(failure(await(impatient))).hasMessageContaining("a long command");
+        assertThat(await(behind).committed).isPositive();
+
+        locks.close();
+        for (int i = 0; i < 2; i++) {
+            Answer split = new Answer();
+            leader(3).leader.split(1, bytes("t"), 4, List.of(), split);
+            assertThat(await(split).failure).isNull();
+        }
+        Answer stale = new Answer();
+        leader(3).leader.split(1, bytes("r"), 5, List.of(), stale);
+        assertThat(WrongShard.of(failure(await(stale))))
+                .isEqualTo(leader(3).store.descriptor());
+    }
+
+    @Test
+    void aSplitDropsTheRunsThatOwnNoKey() {
+        boolean[] splits = {true};
+        Operation publishing = new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of();
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                view.spend(20_000);
+                view.publish(bytes("e"), bytes("1"), false);
+                if (splits[0]) {
+                    splits[0] = false;
+                    cluster.split(bytes("d"), () -> {});
+                    cluster.runFor(200);
+                }
+                return Result.of(true);
+            }
+        };
+
+        await(send(Commands.transact(publishing)));
+
+        assertThat(leader(1).store.events).isEmpty();
+        assertThat(leader(4).store.events).containsExactly("e=1");
+    }
+
+    @Test
+    void upkeepTakesForeignKeysAsAbsent() {
+        write(new Write().put(bytes("z"), bytes("1"), Duration.ofMillis(1)));
+        Answer split = new Answer();
+        leader(3).leader.split(1, bytes("t"), 4, List.of(), split);
+        await(split);
+        SimulatedReplica parent = leader(3);
+        List<byte[]> rows = parent.store.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10);
+        Answer ended = new Answer();
+
+        parent.decide(
+                new Write().add(new EndKeys(rows, true)).command(Sender.SYSTEM), WriteSequencer.NO_DEADLINE, ended);
+
+        assertThat(await(ended).committed).isPositive();
+        assertThat(parent.store.count(DEADLINES)).isZero();
+        assertThat(parent.store.events).isEmpty();
+    }
+
+    @Test
+    void theTrimLeavesEachShardItsOwn() {
+        cluster = new SimulatedShards(1, null);
+        Command put = puts("z").put(bytes("a"), bytes("1"), Duration.ofHours(1)).command(Sender.ANONYMOUS);
+        await(send(put.named(RequestId.ofNode(1, 0, 1))));
+        run("y", view -> fill(view, "y", 20, 1));
+        SystemRows rows = frames -> {
+            for (byte[] key : new byte[][] {{2, 'a'}, {3}, {3, 'a'}, {5}, {6}, {7}, {12, 1}}) {
+                frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, key, new byte[0]);
+            }
+            return frames;
+        };
+        await(send(Command.changeUsers(rows, Sender.SYSTEM)));
+
+        cluster.splitAt("m");
+
+        assertThat(List.of(keys(0), keys(1), keys(2))).containsExactly(List.of(), List.of("a"), List.of("y", "z"));
+        assertThat(List.of(0, 1, 2).stream()
+                        .map(shard -> leader(shard).store.rows.size()))
+                .containsExactly(0, 0, 20);
+        assertThat(kinds(0)).containsExactly(2, 3, 3, 5, 6, 7, 9, 9, 12);
+        assertThat(kinds(1)).containsExactly(1, 3, 4, 5, 6, 9, 9, 9);
+    }
+
+    private List<Integer> kinds(int shard) {
+        return leader(shard).store.notes.keySet().stream()
+                .map(key -> (int) key[0])
+                .toList();
+    }
+}
