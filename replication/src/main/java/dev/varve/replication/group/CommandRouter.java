@@ -6,6 +6,8 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.ProgressCodec;
@@ -23,6 +25,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -46,7 +49,8 @@ import org.jspecify.annotations.Nullable;
  * {@linkplain Overtaking overtake}, as they do on the leader.
  *
  * <p>The routers of a node's shards share one {@link Room}. Forwarded commands then keep their room until the answer,
- * since each router has its own places.
+ * since each router has its own places. A command whose home has moved to another shard leaves as a
+ * {@link MovedCommand}.
  *
  * <p>The router asks the leader whether the commands advance that have had no answer for a while, and tells their
  * {@link WaitObserver}s. These may move the deadlines, which the next question brings to the leader.
@@ -161,15 +165,33 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private boolean closed;
 
+    /** Counts the commands that have a home. */
+    private final AtomicLong submitted = new AtomicLong();
+
+    /** Counts those of them that were answered, or have moved on. */
+    private final AtomicLong settled = new AtomicLong();
+
+    private volatile MovedCommand.@Nullable Successor successor;
+
     /** The memory for the commands that all routers of a node hold. */
     public static final class Room {
 
         private final FairBudget bytes = new FairBudget(WAITING_BYTES_MAX, WAITING_BYTES_MAX / 8);
         private final BooleanSupplier shared;
+        private volatile boolean hasShards;
 
         /** Creates an empty room; {@code shared} returns whether the node has several routers. */
         public Room(BooleanSupplier shared) {
             this.shared = shared;
+        }
+
+        /** Notes that the node has the router of a shard, perhaps without a replica. */
+        void share() {
+            hasShards = true;
+        }
+
+        private boolean isShared() {
+            return hasShards || shared.getAsBoolean();
         }
     }
 
@@ -235,6 +257,9 @@ public final class CommandRouter {
         /** Position in the order of arrival; 0 until the command waits for the first time. */
         private long arrival;
 
+        /** Position among the submitted commands; 0 if it has no home, or is settled. */
+        private long number;
+
         private long forwardedNanos;
 
         /** Until when the command counts as long. Guarded by the lock. */
@@ -256,6 +281,7 @@ public final class CommandRouter {
             this.deadlineNanos = deadlineNanos;
             this.callback = callback;
             this.sizeBytes = command.sizeBytes();
+            this.number = command.staysInShard() ? 0 : submitted.incrementAndGet();
         }
 
         Tenant tenant() {
@@ -319,7 +345,8 @@ public final class CommandRouter {
             if (outcome instanceof Outcome.Failed failed) {
                 failed(failed.failure());
             } else {
-                freeSlot(this);
+                freeSlot();
+                settle();
                 callback.accept(outcome);
             }
         }
@@ -336,7 +363,11 @@ public final class CommandRouter {
             if (failure.outcomeUnknown() && command.request() != null) {
                 doubt(failure);
             }
-            if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
+            Descriptor descriptor = WrongShard.of(failure);
+            MovedCommand.Successor next = successor;
+            if (descriptor != null && next != null) {
+                moveOn(next, descriptor);
+            } else if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
                 await(this);
             } else {
                 end(failure);
@@ -347,8 +378,35 @@ public final class CommandRouter {
          * Fails the command: with the given reason if it certainly was not applied, otherwise with an unknown outcome.
          */
         void end(StoreException reason) {
-            freeSlot(this);
+            freeSlot();
+            settle();
             callback.accept(new Outcome.Failed(ambiguity == null ? reason : ambiguity));
+        }
+
+        /** The successor has the command before {@link #hasUnanswered} stops counting it. */
+        void moveOn(MovedCommand.Successor next, @Nullable Descriptor descriptor) {
+            MovedCommand moved = new MovedCommand(command, deadlineNanos, slot, ambiguity, callback, number);
+            slot = null;
+            try {
+                next.take(moved, descriptor);
+            } finally {
+                settle();
+            }
+        }
+
+        private void settle() {
+            if (number != 0) {
+                number = 0;
+                settled.incrementAndGet();
+            }
+        }
+
+        private void freeSlot() {
+            ForwardingSlots.Slot taken = slot;
+            if (taken != null) {
+                slot = null;
+                taken.free();
+            }
         }
 
         @Override
@@ -388,9 +446,30 @@ public final class CommandRouter {
 
     /** Submits a command; see {@link Replica#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        Routed routed = new Routed(command, deadlineNanos, callback);
+        submit(new Routed(command, deadlineNanos, callback));
+    }
+
+    /** Submits a command that another router has given up. This callback gets its outcome. */
+    public void resume(MovedCommand moved, Consumer<Outcome> callback) {
+        Routed routed = new Routed(moved.command, moved.deadlineNanos, callback);
+        routed.slot = moved.slot;
+        routed.ambiguity = moved.ambiguity;
+        submit(routed);
+    }
+
+    /** Sets who takes the commands whose homes have moved. Without that, they fail with {@link WrongShard}. */
+    public void handOverTo(MovedCommand.Successor next) {
+        successor = next;
+    }
+
+    /** Returns whether a command that has a home is neither answered, nor handed over. */
+    public boolean hasUnanswered() {
+        return settled.get() != submitted.get();
+    }
+
+    private void submit(Routed routed) {
         if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {
-            ways.decide(routed.command, deadlineNanos, routed);
+            ways.decide(routed.command, routed.deadlineNanos, routed);
             return;
         }
         StoreException refusal = null;
@@ -415,7 +494,7 @@ public final class CommandRouter {
             lock.unlock();
         }
         if (refusal != null) {
-            callback.accept(new Outcome.Failed(refusal));
+            routed.end(refusal);
             return;
         }
         route();
@@ -425,7 +504,7 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private boolean takeRoom(Routed routed) {
         boolean hasEnough = roomHeld >= WAITING_BYTES_MAX / 4 * 3
-                && room.shared.getAsBoolean()
+                && room.isShared()
                 && room.bytes.held(routed.tenant()) + routed.roomBytes() > WAITING_BYTES_MAX / 16;
         if (hasEnough || !room.bytes.tryTake(routed.tenant(), routed.roomBytes())) {
             return false;
@@ -591,6 +670,7 @@ public final class CommandRouter {
             lock.unlock();
         }
         failExpired();
+        handOverMoved();
         route();
     }
 
@@ -723,18 +803,10 @@ public final class CommandRouter {
         return true;
     }
 
-    private void freeSlot(Routed routed) {
-        ForwardingSlots.Slot slot = routed.slot;
-        if (slot != null) {
-            routed.slot = null;
-            slots.free(slot);
-        }
-    }
-
     @GuardedBy("lock")
     private void send(@Nullable String leader, Routed next) {
         next.target = leader;
-        if (room.shared.getAsBoolean()) {
+        if (room.isShared()) {
             next.keepsRoom = true;
             chargeRoom(next);
         }
@@ -815,24 +887,37 @@ public final class CommandRouter {
 
     private void failExpired() {
         long now = ticker.nanos();
-        List<Routed> late = new ArrayList<>();
+        List<Routed> expired = takeWaiting(routed -> routed.leftNanos(now) <= MARGIN_NANOS);
+        StoreException reason = late();
+        expired.forEach(routed -> routed.end(reason));
+    }
+
+    /** Returns the failure of a command that has waited for a leader until its deadline. */
+    public static StoreException late() {
+        return new StoreException(
+                Kind.NO_LEADER, "no leader accepted the write before its deadline; nothing was written");
+    }
+
+    /** Commands of another shard must not wait for a leader of this one. */
+    private void handOverMoved() {
+        MovedCommand.Successor next = successor;
+        if (next != null) {
+            takeWaiting(routed -> next.hasMoved(routed.command)).forEach(routed -> routed.moveOn(next, null));
+        }
+    }
+
+    private List<Routed> takeWaiting(Predicate<Routed> which) {
         lock.lock();
         try {
-            for (Routed routed : waiting.values()) {
-                if (routed.leftNanos(now) <= MARGIN_NANOS) {
-                    late.add(routed);
-                }
-            }
-            for (Routed routed : late) {
+            List<Routed> taken = waiting.values().stream().filter(which).toList();
+            for (Routed routed : taken) {
                 dequeue(routed, false);
                 parked.decrementAndGet();
             }
+            return taken;
         } finally {
             lock.unlock();
         }
-        StoreException reason = new StoreException(
-                Kind.NO_LEADER, "no leader accepted the write before its deadline; nothing was written");
-        late.forEach(routed -> routed.end(reason));
     }
 
     /** Records the end of a forwarded command. Returns false if it had already ended. */

@@ -16,9 +16,11 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +62,12 @@ public final class ForwardedCommands {
     /** For each node, the deadlines in its last question, by the names of the commands. */
     private final Map<String, Map<String, Long>> renewed = new ConcurrentHashMap<>();
 
+    private volatile LongConsumer floors = floor -> {};
+    private volatile LongSupplier largeWriteSteps = () -> 0;
+
+    /** For each node, the {@link #largeWriteSteps} at its last question. */
+    private final Map<String, Long> stepsSeen = new ConcurrentHashMap<>();
+
     /** A command from its arrival to its answer. */
     private final class Received implements Consumer<Outcome>, WaitObserver {
 
@@ -67,6 +75,7 @@ public final class ForwardedCommands {
         private final Command command;
         private final CallHandler.Reply reply;
         private final long firstDeadlineNanos;
+        private final long floor;
         private volatile long advancedNanos;
 
         /** Null unless it has advanced. */
@@ -74,9 +83,10 @@ public final class ForwardedCommands {
 
         private volatile boolean answered;
 
-        Received(String from, Command command, long deadlineNanos, CallHandler.Reply reply) {
+        Received(String from, CommandCodec.Forwarded forwarded, long deadlineNanos, CallHandler.Reply reply) {
             this.from = from;
-            this.command = command;
+            this.command = forwarded.command();
+            this.floor = forwarded.floor();
             this.firstDeadlineNanos = deadlineNanos;
             this.reply = reply;
         }
@@ -150,11 +160,23 @@ public final class ForwardedCommands {
         this.delay = delay;
     }
 
+    /**
+     * Adds what only a shard needs.
+     *
+     * @param exceed receives the floor of each command before that is decided
+     * @param steps returns a number that grows while a large write is logged, for which all commands wait. A node
+     *     without a replica cannot see that itself
+     */
+    void ofShard(LongConsumer exceed, LongSupplier steps) {
+        floors = exceed;
+        largeWriteSteps = steps;
+    }
+
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
         CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
         long deadlineNanos = decisions.nanos() + TimeUnit.MILLISECONDS.toNanos(forwarded.timeoutMillis());
-        Received received = new Received(from, forwarded.command(), deadlineNanos, reply);
+        Received received = new Received(from, forwarded, deadlineNanos, reply);
         synchronized (this) {
             if (!waiting.isEmpty() || isEarly(received.command)) {
                 waiting.add(received);
@@ -173,11 +195,15 @@ public final class ForwardedCommands {
         long now = decisions.nanos();
         int[] ageMillis = new int[awaited.size()];
         Map<String, Long> deadlines = new HashMap<>();
+        long steps = largeWriteSteps.getAsLong();
+        boolean allAdvance = steps > Objects.requireNonNullElse(stepsSeen.put(from, steps), steps);
         for (int i = 0; i < ageMillis.length; i++) {
             ProgressCodec.Awaited command = awaited.get(i);
             deadlines.put(command.name(), now + TimeUnit.MILLISECONDS.toNanos(command.timeoutMillis()));
             Received received = advancing.get(command.name());
-            if (received == null) {
+            if (allAdvance) {
+                ageMillis[i] = 0;
+            } else if (received == null) {
                 ageMillis[i] = ProgressCodec.NEVER;
             } else {
                 long age = TimeUnit.NANOSECONDS.toMillis(now - received.advancedNanos);
@@ -223,6 +249,7 @@ public final class ForwardedCommands {
         if (!command.operations().isEmpty()) {
             command = command.returningAtMost(resultBytesMax.applyAsInt(received.from));
         }
+        floors.accept(received.floor);
         decisions.decide(command.by(command.sender().unchecked(), received), received.firstDeadlineNanos, received);
     }
 }

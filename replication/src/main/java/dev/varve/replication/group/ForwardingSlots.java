@@ -44,14 +44,19 @@ final class ForwardingSlots {
             return null;
         }
         int slot = known == null ? used++ : known;
-        return new Slot(slot, RequestId.ofNode(session, slot, ++lastNumber));
+        return new Slot(this, slot, RequestId.ofNode(session, slot, ++lastNumber));
     }
 
-    /** Frees the slot of an answered command. */
-    synchronized void free(Slot slot) {
-        free.push(slot.number());
+    private synchronized void free(int slot) {
+        free.push(slot);
     }
 
-    /** A taken slot. */
-    record Slot(int number, RequestId id) {}
+    /** A taken slot. Its command may move on to another router. */
+    record Slot(ForwardingSlots owner, int number, RequestId id) {
+
+        /** Frees the slot, because its command is answered. */
+        void free() {
+            owner.free(number);
+        }
+    }
 }

@@ -18,12 +18,9 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.raft.ReplicaNode;
-import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -57,18 +54,6 @@ public final class GroupRequests {
 
     private static final Logger logger = LoggerFactory.getLogger(GroupRequests.class);
 
-    /** A forwarded command may have so many bytes more than twice the largest write. Every node takes that. */
-    private static final int FORWARD_MARGIN_BYTES = 4 << 20;
-
-    /**
-     * A forwarded command is awaited so long, even if its client has given up. It takes memory until the leader
-     * has it, so further commands must not take its place: they would only pile up in the link.
-     */
-    private static final int FORWARD_MILLIS_MIN = 10_000;
-
-    /** An answer about progress is awaited so long. Only then is the leader, or the next one, asked again. */
-    private static final int PROGRESS_MILLIS_MAX = 1000;
-
     private final Store store;
     private final ReplicaNode replica;
     private final RaftTransport transport;
@@ -85,7 +70,11 @@ public final class GroupRequests {
     private final OverdueKeys overdue;
     private final StoredCounts counts;
     private final LeaderSequencer decisions;
+    private final CommandRouter.Room room;
     private final CommandRouter router;
+    private final ForwardedCommands forwarded;
+
+    private volatile @Nullable ShardLeader shardLeader;
 
     /** The leader before the current one. Used by one event of Raft after the other. */
     private @Nullable String lastLeader;
@@ -136,12 +125,8 @@ public final class GroupRequests {
         this.leaseRounds = rounds(true);
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
-        this.router = new CommandRouter(
-                new Ways(),
-                environment.ticker(),
-                environment.random().nextLong(),
-                environment.heapBytes(),
-                resources.shared(CommandRouter.Room.class, () -> new CommandRouter.Room(resources::isShared)));
+        this.room = resources.shared(CommandRouter.Room.class, () -> new CommandRouter.Room(resources::isShared));
+        this.router = router(new Ways(transport, ValueLimits.of(store.options()).writeBytesMax()));
         TimeRounds time = new TimeRounds(
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
@@ -150,7 +135,7 @@ public final class GroupRequests {
         transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
         transport.handle(MessageIds.TIME, time::asked);
         int requestBytes = state.limits().writeBytesMax();
-        ForwardedCommands forwarded = new ForwardedCommands(
+        this.forwarded = new ForwardedCommands(
                 decisions,
                 usersRevision,
                 transport::schedule,
@@ -158,6 +143,37 @@ public final class GroupRequests {
                 node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);
         transport.handle(MessageIds.FORWARD, forwarded::asked);
         transport.handle(MessageIds.PROGRESS, forwarded::askedForProgress);
+    }
+
+    private CommandRouter router(CommandRouter.Ways ways) {
+        return new CommandRouter(
+                ways, environment.ticker(), environment.random().nextLong(), environment.heapBytes(), room);
+    }
+
+    /** Returns the router of this group. */
+    public CommandRouter router() {
+        return router;
+    }
+
+    /** Creates a router for a shard. It shares the memory of this node's routers, and outlives this group. */
+    public CommandRouter routerOfShard(CommandRouter.Ways ways) {
+        room.share();
+        return router(ways);
+    }
+
+    /** Returns how long a former leader may still take to answer. */
+    public long answerMillis() {
+        return answerMillis;
+    }
+
+    /** Returns whether this node leads, and its sequencer decides commands. */
+    public boolean decides() {
+        return decisions.isBegun();
+    }
+
+    /** Returns whether the commands of this node should go to its own sequencer. */
+    public boolean leadsHere() {
+        return decides() && !replica.waitsForSpace();
     }
 
     /** Returns whether a node is new enough for questions about progress, and for answers of any size. */
@@ -186,7 +202,11 @@ public final class GroupRequests {
     }
 
     /** The routes of commands from this node. */
-    private final class Ways implements CommandRouter.Ways {
+    private final class Ways extends Forwarding {
+
+        Ways(RaftTransport transport, int writeBytesMax) {
+            super(transport, writeBytesMax);
+        }
 
         @Override
         public @Nullable String leader() {
@@ -196,7 +216,7 @@ public final class GroupRequests {
 
         @Override
         public boolean leadsHere() {
-            return decisions.isBegun() && !replica.waitsForSpace();
+            return GroupRequests.this.leadsHere();
         }
 
         @Override
@@ -205,65 +225,8 @@ public final class GroupRequests {
         }
 
         @Override
-        public void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
-            byte[] body = CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command));
-            long bytesMax = 2L * ValueLimits.of(store.options()).writeBytesMax() + FORWARD_MARGIN_BYTES;
-            if (body.length > bytesMax) { // Sending it again would not help.
-                throw new StoreException(
-                        StoreException.Kind.TOO_LARGE,
-                        "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
-                                + "; raise --max-batch-bytes");
-            }
-            transport.call(
-                    to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
-                        @Override
-                        public void answered(byte[] answer) {
-                            Outcome decoded;
-                            try {
-                                decoded = CommandCodec.decodeAnswer(answer, command);
-                            } catch (IllegalArgumentException e) {
-                                arrival.lost(false, "its answer is malformed: " + e.getMessage());
-                                return;
-                            }
-                            arrival.answered(decoded);
-                        }
-
-                        @Override
-                        public void failed(boolean unsent, String why) {
-                            arrival.lost(unsent, why);
-                        }
-
-                        @Override
-                        public boolean isStillAwaited() {
-                            return arrival.advances();
-                        }
-                    });
-        }
-
-        @Override
         public boolean reportsProgress(String node) {
             return knowsLongWrites(node);
-        }
-
-        @Override
-        public void askForProgress(String to, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer) {
-            byte[] question = ProgressCodec.encodeQuestion(commands);
-            transport.call(to, MessageIds.PROGRESS, question, PROGRESS_MILLIS_MAX, new CallCallback() {
-                @Override
-                public void answered(byte[] body) {
-                    answer.accept(ProgressCodec.decodeAnswer(body, commands.size()));
-                }
-
-                @Override
-                public void failed(boolean unsent, String why) {
-                    answered(new byte[0]);
-                }
-            });
-        }
-
-        @Override
-        public void later(Runnable task, long millis) {
-            transport.schedule(task, millis);
         }
     }
 
@@ -307,6 +270,19 @@ public final class GroupRequests {
         decisions.decide(command, callback);
     }
 
+    /** Decides a command of a client on this node, whose revision must exceed a floor. */
+    public void decide(Command command, long floor, long deadlineNanos, Consumer<Outcome> callback) {
+        exceed(floor);
+        decisions.decide(command, deadlineNanos, callback);
+    }
+
+    private void exceed(long floor) {
+        ShardLeader shard = shardLeader;
+        if (shard != null && floor > 0) {
+            shard.exceed(floor);
+        }
+    }
+
     /** Waits until this node's store is new enough; see {@link Replica#awaitCurrent}. */
     public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         switch (consistency) {
@@ -348,7 +324,17 @@ public final class GroupRequests {
                 handOver.accept(reason);
             }
         };
-        return sequencer.shard(store.state().shard(), calls, group, runs);
+        ShardLeader shard = sequencer.shard(store.state().shard(), calls, group, runs);
+        shardLeader = shard;
+        if (store.state().shard() != 0) {
+            forwarded.ofShard(this::exceed, store.state()::partSteps);
+        }
+        return shard;
+    }
+
+    /** Returns what {@link #shard} has returned, or null before. */
+    public @Nullable ShardLeader shardLeader() {
+        return shardLeader;
     }
 
     /** See {@link WriteSequencer#onRangeDelete}. */

@@ -9,6 +9,8 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
@@ -37,6 +39,9 @@ public final class CommandCodec {
     private static final int CONDITION_FAILED = 2;
     private static final int FAILED = 3;
 
+    /** Revisions fit into the numbers of JSON. A higher floor would use them up for good. */
+    private static final long REVISION_MAX = 1L << 53;
+
     private static final Command NO_OPERATIONS = new Write().command(Sender.SYSTEM);
 
     private CommandCodec() {}
@@ -45,8 +50,14 @@ public final class CommandCodec {
      * A command for the leader to decide.
      *
      * @param timeoutMillis how long the command may wait there
+     * @param floor the revision that the write must exceed; 0 unless it goes to a shard
      */
-    public record Forwarded(int timeoutMillis, Command command) {}
+    public record Forwarded(int timeoutMillis, Command command, long floor) {
+
+        public Forwarded(int timeoutMillis, Command command) {
+            this(timeoutMillis, command, 0);
+        }
+    }
 
     /** Encodes a command for the leader. */
     public static byte[] encode(Forwarded forwarded) {
@@ -75,11 +86,7 @@ public final class CommandCodec {
                 case Mutation.Put put -> out.u8(PUT).shortBytes(put.key()).longBytes(put.value());
                 case Mutation.PutUntil _ -> throw new IllegalArgumentException("the leader sets the deadline itself");
                 case Mutation.Delete delete -> out.u8(DELETE).shortBytes(delete.key());
-                case Mutation.DeleteRange delete -> {
-                    out.u8(DELETE_RANGE);
-                    bound(out, delete.range().start());
-                    bound(out, delete.range().end());
-                }
+                case Mutation.DeleteRange delete -> range(out.u8(DELETE_RANGE), delete.range());
             }
         }
         if (transaction) {
@@ -98,8 +105,11 @@ public final class CommandCodec {
         if (transaction) {
             OperationCodec.writeWishes(out, command);
         }
-        if (sender.tenant().connection() != 0) {
+        if (sender.tenant().connection() != 0 || forwarded.floor() != 0) {
             out.i64(sender.tenant().connection());
+        }
+        if (forwarded.floor() != 0) {
+            out.i64(forwarded.floor());
         }
         return out.bytes();
     }
@@ -144,7 +154,7 @@ public final class CommandCodec {
             switch (kind) {
                 case PUT -> write.put(in.shortBytes(), in.longBytes());
                 case DELETE -> write.delete(in.shortBytes());
-                case DELETE_RANGE -> write.deleteRange(new KeyRange(bound(in), bound(in)));
+                case DELETE_RANGE -> write.deleteRange(range(in));
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
                 case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
@@ -157,9 +167,12 @@ public final class CommandCodec {
         if (transaction != null) {
             OperationCodec.readWishes(in, transaction, write);
         }
-        if (in.hasMore()) {
-            sender = new Sender(sender.user(), sender.usersRevision(), sender.secretId(), Tenant.connection(in.i64()));
+        long connection = in.i64Or(0);
+        if (connection != 0) {
+            sender =
+                    new Sender(sender.user(), sender.usersRevision(), sender.secretId(), Tenant.connection(connection));
         }
+        long floor = in.hasMore() ? revision(in) : 0;
         Command sent = write.command(sender);
         // The only plain change of a transaction repeats, for older nodes, that an operation deletes all keys.
         WriteBatch changes = transaction == null ? sent.changes() : new WriteBatch();
@@ -173,7 +186,8 @@ public final class CommandCodec {
                         sent.resultBytesMax(),
                         request,
                         sender,
-                        null));
+                        null),
+                floor);
     }
 
     private static @Nullable RequestId request(BodyReader in) {
@@ -188,15 +202,56 @@ public final class CommandCodec {
         return new RequestId(origin, in.shortBytes(), in.shortBytes());
     }
 
-    private static void bound(BodyWriter out, byte @Nullable [] key) {
-        out.u8(key == null ? 0 : 1);
-        if (key != null) {
-            out.longBytes(key);
+    static void range(BodyWriter out, KeyRange range) {
+        optional(out, range.start());
+        optional(out, range.end());
+    }
+
+    static KeyRange range(BodyReader in) {
+        return new KeyRange(optional(in), optional(in));
+    }
+
+    static void optional(BodyWriter out, byte @Nullable [] bytes) {
+        out.u8(bytes == null ? 0 : 1);
+        if (bytes != null) {
+            out.longBytes(bytes);
         }
     }
 
-    private static byte @Nullable [] bound(BodyReader in) {
+    static byte @Nullable [] optional(BodyReader in) {
         return in.u8() == 0 ? null : in.longBytes();
+    }
+
+    static long revision(BodyReader in) {
+        long revision = in.i64();
+        if (revision < 0 || revision > REVISION_MAX) {
+            throw new IllegalArgumentException("a revision in a message is " + revision);
+        }
+        return revision;
+    }
+
+    static Descriptor descriptor(BodyReader in) {
+        try {
+            return Descriptor.decode(in.longBytes());
+        } catch (StoreException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    /** Writes a failure as the last field of a message. */
+    static void failure(BodyWriter out, StoreException failure) {
+        out.text(WireNames.FAILURES.name(failure.kind())).text(String.valueOf(failure.getMessage()));
+        Descriptor descriptor = WrongShard.of(failure);
+        if (descriptor != null) {
+            out.longBytes(descriptor.encode());
+        }
+    }
+
+    static StoreException failure(BodyReader in) {
+        StoreException failure = new StoreException(WireNames.FAILURES.constant(in.text()), in.text());
+        return failure.kind() == StoreException.Kind.BLOCKED && in.hasMore()
+                ? WrongShard.failure(descriptor(in))
+                : failure;
     }
 
     /** Encodes the outcome of a request without operations. */
@@ -223,10 +278,7 @@ public final class CommandCodec {
             }
             case Outcome.ConditionFailed failed ->
                 out.u8(CONDITION_FAILED).u16(failed.condition()).i64(failed.keyRevision());
-            case Outcome.Failed failed ->
-                out.u8(FAILED)
-                        .text(WireNames.FAILURES.name(failed.failure().kind()))
-                        .text(String.valueOf(failed.failure().getMessage()));
+            case Outcome.Failed failed -> failure(out.u8(FAILED), failed.failure());
         }
         return out.bytes();
     }
@@ -259,7 +311,7 @@ public final class CommandCodec {
                         revision, in.hasMore() ? OperationCodec.readResults(in) : command.results(counters));
             }
             case CONDITION_FAILED -> new Outcome.ConditionFailed(in.u16(), in.i64());
-            case FAILED -> new Outcome.Failed(new StoreException(WireNames.FAILURES.constant(in.text()), in.text()));
+            case FAILED -> new Outcome.Failed(failure(in));
             default -> throw new IllegalArgumentException("unknown kind of answer: " + kind);
         };
     }

@@ -61,6 +61,12 @@ public final class MessageIds {
     /** Asks the leader of a shard to write the revision of the users. */
     public static final int SHARD_USERS = 90;
 
+    /** A request about locks or outcomes, for the leader of a shard. */
+    public static final int SHARD_CALL = 91;
+
+    /** Asks a replica of a shard who leads. */
+    public static final int SHARD_LEADER = 92;
+
     /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
      * cluster is sharded only at a level that tells that all nodes know them.
      */

@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -224,7 +225,7 @@ final class ClusterMembers {
 
     /** Returns why requests should go to another node; null if this node is ready. */
     @Nullable
-    String unready() {
+    String unready(BooleanSupplier shardHasLeader) {
         Throwable failure = replica.failure();
         if (failure != null) {
             return "the node has failed and must be restarted: " + failure.getMessage();
@@ -242,6 +243,9 @@ final class ClusterMembers {
             return "the node waits to be taken into the cluster" + (delay == null ? "" : ": " + delay);
         }
         if (replica.leader() == null) {
+            if (shardHasLeader.getAsBoolean()) {
+                return null;
+            }
             Map<String, String> gone = statuses.unreachable(known.members());
             gone.remove(options.node());
             return gone.isEmpty()

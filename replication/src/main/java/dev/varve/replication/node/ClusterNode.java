@@ -356,7 +356,7 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public @Nullable String unready() {
-        String why = replica.unready();
+        String why = replica.unready(host::knowsLeader);
         return why == null ? host.unready() : why;
     }
 

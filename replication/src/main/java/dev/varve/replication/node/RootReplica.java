@@ -11,6 +11,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.RaftConfiguration;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -119,9 +120,9 @@ final class RootReplica extends ReplicatedStore {
 
     /** See {@link ServedStore#unready}. */
     @Nullable
-    String unready() {
+    String unready(BooleanSupplier shardHasLeader) {
         String retirement = retirement();
-        return retirement == null ? members.unready() : retirement;
+        return retirement == null ? members.unready(shardHasLeader) : retirement;
     }
 
     ClusterView view() {

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public final class ShardHost {
 
     private final Places places = new Places();
     private volatile @Nullable Port port;
+    private volatile BooleanSupplier knowsLeader = () -> false;
 
     /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
     private volatile @Nullable RootView root;
@@ -156,6 +158,16 @@ public final class ShardHost {
     /** Sets who knows the shards of the cluster. Until then the host knows only those on this node. */
     public void use(ShardPlaces catalogue) {
         places.catalogue = catalogue;
+    }
+
+    /** Sets who answers {@link #knowsLeader}. */
+    public void findLeadersBy(BooleanSupplier router) {
+        knowsLeader = router;
+    }
+
+    /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
+    public boolean knowsLeader() {
+        return knowsLeader.getAsBoolean();
     }
 
     /** Returns whether this node is adding another one to the root. None begins while the catalogue holds joins. */

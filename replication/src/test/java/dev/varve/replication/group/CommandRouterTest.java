@@ -12,6 +12,8 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.Commands;
@@ -673,5 +675,62 @@ class CommandRouterTest {
         now = TimeUnit.MINUTES.toNanos(30);
         runDelayed();
         assertThat(told).endsWith("doubtful OUTCOME_UNKNOWN");
+    }
+
+    /** Lets the router hand over refused commands, and waiting ones with the key "moved". */
+    private List<MovedCommand> takeMoved() {
+        List<MovedCommand> taken = new ArrayList<>();
+        router.handOverTo(new MovedCommand.Successor() {
+            @Override
+            public boolean hasMoved(Command command) {
+                return new String(command.homeKey(), UTF_8).equals("moved");
+            }
+
+            @Override
+            public void take(MovedCommand moved, @Nullable Descriptor descriptor) {
+                assertThat(router.hasUnanswered()).isTrue();
+                taken.add(moved);
+            }
+        });
+        return taken;
+    }
+
+    @Test
+    void aCommandThatFollowsItsKeyKeepsItsNameItsSlotAndItsDoubt() {
+        List<MovedCommand> taken = takeMoved();
+        leader = "n1";
+        submit("a");
+        arrivals.getFirst().lost(false, "no answer");
+        runDelayed();
+        arrivals.getLast().answered(new Outcome.Failed(WrongShard.failure(Descriptor.UNSHARDED)));
+        assertThat(router.hasUnanswered()).isFalse();
+
+        otherShard().resume(taken.getFirst(), taken.getFirst().callback());
+        submit("b");
+
+        RequestId name = Objects.requireNonNull(names.getFirst());
+        assertThat(names.get(2)).isEqualTo(name);
+        assertThat(Objects.requireNonNull(names.get(3)).name()).isNotEqualTo(name.name());
+        arrivals.get(2).answered(new Outcome.Failed(new StoreException(Kind.DISK_FULL, "the disk is full")));
+        assertThat(told).containsExactly("a OUTCOME_UNKNOWN");
+        submit("c");
+        assertThat(Objects.requireNonNull(names.getLast()).name()).isEqualTo(name.name());
+    }
+
+    @Test
+    void aCommandWhoseKeyHasMovedDoesNotWaitForTheLeaderOfItsFormerShard() {
+        List<MovedCommand> taken = takeMoved();
+        submit("moved");
+        submit("kept");
+        submit("moved");
+
+        runDelayed();
+
+        assertThat(taken).extracting(MovedCommand::number).containsExactly(1L, 3L);
+        leader = "n1";
+        router.leaderChanged();
+        assertThat(sent).containsExactly("n1 kept");
+        arrivals.getFirst().answered(new Outcome.Committed(1));
+        assertThat(router.hasUnanswered()).isFalse();
     }
 }

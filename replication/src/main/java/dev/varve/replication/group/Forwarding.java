@@ -1,0 +1,108 @@
+package dev.varve.replication.group;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.Outcome;
+import dev.varve.replication.messages.CommandCodec;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.messages.ProgressCodec;
+import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** The routes of a {@link CommandRouter} that lead to other nodes. A subclass knows the leader. Thread-safe. */
+public abstract class Forwarding implements CommandRouter.Ways {
+
+    /** A forwarded command may have so many bytes more than twice the largest write. Every node takes that. */
+    private static final int FORWARD_MARGIN_BYTES = 4 << 20;
+
+    /**
+     * A forwarded command is awaited so long, even if its client has given up. It takes memory until the leader
+     * has it, so further commands must not take its place: they would only pile up in the link.
+     */
+    private static final int FORWARD_MILLIS_MIN = 10_000;
+
+    /** An answer about progress is awaited so long. Only then is the leader, or the next one, asked again. */
+    private static final int PROGRESS_MILLIS_MAX = 1000;
+
+    private final RaftTransport transport;
+    private final long bytesMax;
+
+    /**
+     * @param transport calls the group
+     * @param writeBytesMax the size of the largest write
+     */
+    protected Forwarding(RaftTransport transport, int writeBytesMax) {
+        this.transport = transport;
+        this.bytesMax = 2L * writeBytesMax + FORWARD_MARGIN_BYTES;
+    }
+
+    /** Returns the revision that a command must exceed, or 0. */
+    protected long floor() {
+        return 0;
+    }
+
+    /** Called when a node has not taken a command, or has not answered. It may no longer lead. */
+    protected void refused() {}
+
+    @Override
+    public final void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
+        byte[] body = CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command, floor()));
+        if (body.length > bytesMax) { // Sending it again would not help.
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
+                            + "; raise --max-batch-bytes");
+        }
+        transport.call(to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
+            @Override
+            public void answered(byte[] answer) {
+                Outcome decoded;
+                try {
+                    decoded = CommandCodec.decodeAnswer(answer, command);
+                } catch (IllegalArgumentException e) {
+                    arrival.lost(false, "its answer is malformed: " + e.getMessage());
+                    return;
+                }
+                if (decoded instanceof Outcome.Failed failed
+                        && failed.failure().kind() == StoreException.Kind.NO_LEADER) {
+                    refused();
+                }
+                arrival.answered(decoded);
+            }
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                refused();
+                arrival.lost(unsent, why);
+            }
+
+            @Override
+            public boolean isStillAwaited() {
+                return arrival.advances();
+            }
+        });
+    }
+
+    @Override
+    public final void askForProgress(String to, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer) {
+        byte[] question = ProgressCodec.encodeQuestion(commands);
+        transport.call(to, MessageIds.PROGRESS, question, PROGRESS_MILLIS_MAX, new CallCallback() {
+            @Override
+            public void answered(byte[] body) {
+                answer.accept(ProgressCodec.decodeAnswer(body, commands.size()));
+            }
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                answered(new byte[0]);
+            }
+        });
+    }
+
+    @Override
+    public final void later(Runnable task, long millis) {
+        transport.schedule(task, millis);
+    }
+}

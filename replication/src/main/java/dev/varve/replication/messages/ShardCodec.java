@@ -1,0 +1,293 @@
+package dev.varve.replication.messages;
+
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.LockId;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.Slice;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Encodes and decodes the message {@link MessageIds#SHARD_CALL}: {@code docs/formats/raft-messages.md}. */
+public final class ShardCodec {
+
+    private static final int LOCK = 1;
+    private static final int EXTEND = 2;
+    private static final int GET = 3;
+    private static final int WALK = 4;
+    private static final int SCAN = 5;
+    private static final int RENEW = 6;
+    private static final int CONFIRM = 7;
+    private static final int UNLOCK = 8;
+    private static final int PREPARE = 9;
+    private static final int FINISH = 10;
+    private static final int ASK = 11;
+    private static final int RAISE = 12;
+
+    private static final int LOCKED = 1;
+    private static final int WAITING = 2;
+    private static final int ENTRIES = 3;
+    private static final int DONE = 4;
+    private static final int BUSY = 5;
+    private static final int LOST = 6;
+    private static final int MOVED = 7;
+    private static final int UNAVAILABLE = 8;
+    private static final int FAILED = 9;
+
+    private static final int ABSENT = 0;
+    private static final int COLD = 1;
+    private static final int PRESENT = 2;
+
+    private static final int SMALL_BYTES = 64;
+
+    private ShardCodec() {}
+
+    // ---- Requests ----
+
+    public static byte[] encode(ShardRequest request) {
+        int sliceBytes = request instanceof ShardRequest.Prepare prepare
+                ? prepare.slice().frames().length
+                : 0;
+        BodyWriter out = new BodyWriter(SMALL_BYTES + sliceBytes);
+        switch (request) {
+            case ShardRequest.Lock lock -> {
+                tenant(attempt(out.u8(LOCK), lock.attempt()), lock.tenant());
+                list(out, lock.keys(), out::longBytes);
+                list(out, lock.ranges(), range -> CommandCodec.range(out, range));
+                flag(out, lock.waits());
+            }
+            case ShardRequest.Extend extend ->
+                list(lock(attempt(out.u8(EXTEND), extend.attempt()), extend.lock()), extend.keys(), out::longBytes);
+            case ShardRequest.Get get ->
+                flag(lock(attempt(out.u8(GET), get.attempt()), get.lock()), get.isRow())
+                        .longBytes(get.key())
+                        .i32(get.lengthMax());
+            case ShardRequest.Walk walk -> {
+                lock(attempt(out.u8(WALK), walk.attempt()), walk.lock());
+                flag(out.longBytes(walk.from()).longBytes(walk.to()), walk.descending())
+                        .i32(walk.itemsMax());
+            }
+            case ShardRequest.Scan scan -> {
+                CommandCodec.range(tenant(out.u8(SCAN), scan.tenant()), scan.range());
+                flag(out, scan.descending()).i32(scan.itemsMax());
+            }
+            case ShardRequest.Renew renew ->
+                attempt(out.u8(RENEW), renew.attempt()).i32(renew.idleMillis());
+            case ShardRequest.Confirm confirm -> lock(attempt(out.u8(CONFIRM), confirm.attempt()), confirm.lock());
+            case ShardRequest.Unlock unlock -> {
+                LockId lock = unlock.lock();
+                flag(attempt(out.u8(UNLOCK), unlock.attempt()), lock != null);
+                if (lock != null) {
+                    lock(out, lock);
+                }
+            }
+            case ShardRequest.Prepare prepare -> {
+                lock(attempt(out.u8(PREPARE), prepare.attempt()), prepare.lock());
+                flag(out, prepare.slice().shrinks()).longBytes(prepare.slice().frames());
+            }
+            case ShardRequest.Finish finish ->
+                attempt(out.u8(FINISH), finish.attempt()).i64(finish.revision());
+            case ShardRequest.Ask ask -> attempt(out.u8(ASK), ask.attempt());
+            case ShardRequest.Raise raise -> out.u8(RAISE).i64(raise.floor());
+        }
+        return out.bytes();
+    }
+
+    /** Decodes a request. Throws an {@link IllegalArgumentException} if the bytes are none. */
+    public static ShardRequest decodeRequest(byte[] body) {
+        BodyReader in = new BodyReader(body);
+        int kind = in.u8();
+        return switch (kind) {
+            case LOCK ->
+                new ShardRequest.Lock(
+                        attempt(in),
+                        tenant(in),
+                        list(in, in::longBytes),
+                        list(in, () -> CommandCodec.range(in)),
+                        flag(in));
+            case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), list(in, in::longBytes));
+            case GET -> new ShardRequest.Get(attempt(in), lock(in), flag(in), in.longBytes(), in.i32());
+            case WALK ->
+                new ShardRequest.Walk(attempt(in), lock(in), in.longBytes(), in.longBytes(), flag(in), count(in));
+            case SCAN -> new ShardRequest.Scan(tenant(in), CommandCodec.range(in), flag(in), count(in));
+            case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
+            case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
+            case UNLOCK -> new ShardRequest.Unlock(attempt(in), flag(in) ? lock(in) : null);
+            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(in));
+            case FINISH -> new ShardRequest.Finish(attempt(in), CommandCodec.revision(in));
+            case ASK -> new ShardRequest.Ask(attempt(in));
+            case RAISE -> new ShardRequest.Raise(CommandCodec.revision(in));
+            default -> throw new IllegalArgumentException("unknown kind of request to a shard: " + kind);
+        };
+    }
+
+    /** A prepared row whose frames are damaged could never be finished. */
+    private static Slice slice(BodyReader in) {
+        boolean shrinks = flag(in);
+        byte[] frames = in.longBytes();
+        try {
+            Slice.forEach(ByteBuffer.wrap(frames), _ -> {});
+        } catch (StoreException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+        return new Slice(frames, shrinks);
+    }
+
+    // ---- Replies ----
+
+    public static byte[] encode(ShardReply reply) {
+        BodyWriter out = new BodyWriter(SMALL_BYTES);
+        switch (reply) {
+            case ShardReply.Locked locked -> {
+                lock(out.u8(LOCKED), locked.lock())
+                        .longBytes(locked.descriptor().encode())
+                        .i64(locked.revision())
+                        .i32(locked.keys().size());
+                for (Stored key : locked.keys()) {
+                    stored(out, key);
+                }
+            }
+            case ShardReply.Waiting waiting -> out.u8(WAITING).i32(waiting.idleMillis());
+            case ShardReply.Entries entries -> {
+                list(out.u8(ENTRIES), entries.items(), item -> stored(out.longBytes(item.key()), item.stored()));
+                flag(out, entries.more());
+            }
+            case ShardReply.Done done -> out.u8(DONE).i64(done.revision());
+            case ShardReply.Busy _ -> out.u8(BUSY);
+            case ShardReply.Lost _ -> out.u8(LOST);
+            case ShardReply.Moved moved ->
+                out.u8(MOVED).longBytes(moved.descriptor().encode());
+            case ShardReply.Unavailable unavailable -> out.u8(UNAVAILABLE).text(String.valueOf(unavailable.reason()));
+            case ShardReply.Failed failed -> CommandCodec.failure(out.u8(FAILED), failed.failure());
+        }
+        return out.bytes();
+    }
+
+    /** Decodes the reply to a request. Throws an {@link IllegalArgumentException} if the bytes are none. */
+    public static ShardReply decodeReply(byte[] body, ShardRequest request) {
+        BodyReader in = new BodyReader(body);
+        int kind = in.u8();
+        return switch (kind) {
+            case LOCKED ->
+                new ShardReply.Locked(
+                        lock(in), CommandCodec.descriptor(in), CommandCodec.revision(in), lockedKeys(in, request));
+            case WAITING -> new ShardReply.Waiting(in.i32());
+            case ENTRIES -> new ShardReply.Entries(list(in, () -> item(in)), flag(in));
+            case DONE -> new ShardReply.Done(CommandCodec.revision(in));
+            case BUSY -> new ShardReply.Busy();
+            case LOST -> new ShardReply.Lost();
+            case MOVED -> new ShardReply.Moved(CommandCodec.descriptor(in));
+            case UNAVAILABLE -> new ShardReply.Unavailable(in.text());
+            case FAILED -> new ShardReply.Failed(CommandCodec.failure(in));
+            default -> throw new IllegalArgumentException("unknown kind of reply of a shard: " + kind);
+        };
+    }
+
+    private static List<@Nullable Stored> lockedKeys(BodyReader in, ShardRequest request) {
+        int asked = switch (request) {
+            case ShardRequest.Lock lock -> lock.keys().size();
+            case ShardRequest.Extend extend -> extend.keys().size();
+            default -> throw new IllegalArgumentException("a reply has a lock that was not asked for");
+        };
+        if (count(in) != asked) {
+            throw new IllegalArgumentException("a reply does not have the " + asked + " keys of its request");
+        }
+        List<@Nullable Stored> keys = new ArrayList<>(asked);
+        while (keys.size() < asked) {
+            keys.add(stored(in));
+        }
+        return keys;
+    }
+
+    private static ShardReply.Item item(BodyReader in) {
+        byte[] key = in.longBytes();
+        Stored stored = stored(in);
+        if (stored == null) {
+            throw new IllegalArgumentException("a reply lists an absent key");
+        }
+        return new ShardReply.Item(key, stored);
+    }
+
+    private static void stored(BodyWriter out, @Nullable Stored stored) {
+        if (stored == null || stored.isCold()) {
+            out.u8(stored == null ? ABSENT : COLD);
+            return;
+        }
+        flag(out.u8(PRESENT).i64(stored.revision()).i64(stored.deadlineMicros()), stored.isHead());
+        CommandCodec.optional(out.i32(stored.length()), stored.value());
+    }
+
+    private static @Nullable Stored stored(BodyReader in) {
+        int kind = in.u8();
+        return switch (kind) {
+            case ABSENT -> null;
+            case COLD -> Stored.COLD;
+            case PRESENT ->
+                new Stored(CommandCodec.revision(in), in.i64(), flag(in), count(in), CommandCodec.optional(in));
+            default -> throw new IllegalArgumentException("unknown state of a key: " + kind);
+        };
+    }
+
+    // ---- Fields ----
+
+    private static BodyWriter attempt(BodyWriter out, AttemptId attempt) {
+        return out.i32(attempt.home()).i64(attempt.term()).i64(attempt.number());
+    }
+
+    private static AttemptId attempt(BodyReader in) {
+        return new AttemptId(in.i32(), in.i64(), in.i64());
+    }
+
+    private static BodyWriter lock(BodyWriter out, LockId lock) {
+        return out.i64(lock.term()).i64(lock.number());
+    }
+
+    private static LockId lock(BodyReader in) {
+        return new LockId(in.i64(), in.i64());
+    }
+
+    private static BodyWriter tenant(BodyWriter out, Tenant tenant) {
+        return out.text(tenant.user()).i64(tenant.connection());
+    }
+
+    private static Tenant tenant(BodyReader in) {
+        return new Tenant(in.text(), in.i64());
+    }
+
+    private static BodyWriter flag(BodyWriter out, boolean value) {
+        return out.u8(value ? 1 : 0);
+    }
+
+    private static boolean flag(BodyReader in) {
+        return in.u8() != 0;
+    }
+
+    private static int count(BodyReader in) {
+        int count = in.i32();
+        if (count < 0) {
+            throw new IllegalArgumentException("a count in a message is " + count);
+        }
+        return count;
+    }
+
+    private static <T> void list(BodyWriter out, List<T> elements, Consumer<T> writer) {
+        out.i32(elements.size());
+        elements.forEach(writer);
+    }
+
+    /** The list grows with the elements that are there, so a damaged count takes no memory. */
+    private static <T> List<T> list(BodyReader in, Supplier<T> reader) {
+        List<T> elements = new ArrayList<>();
+        for (int left = count(in); left > 0; left--) {
+            elements.add(reader.get());
+        }
+        return elements;
+    }
+}
