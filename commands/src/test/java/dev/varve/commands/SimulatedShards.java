@@ -99,6 +99,9 @@ final class SimulatedShards {
     /** The requests that never arrive. */
     BiPredicate<Integer, ShardRequest> dropped = (shard, request) -> false;
 
+    /** Whether the faults include those after which keys stay locked for seconds. Few commands meet each other then. */
+    private final boolean stalls;
+
     long nanos;
 
     private final PriorityQueue<Event> events =
@@ -110,6 +113,7 @@ final class SimulatedShards {
     SimulatedShards(long seed, @Nullable Bug bug) {
         this.random = new SplittableRandom(seed);
         this.bug = bug;
+        this.stalls = random.nextInt(3) == 0;
         SimulatedGroup root = new SimulatedGroup(this, Descriptor.ROOT, List.of());
         groups.put(root.id, root);
         root.elect();
@@ -143,7 +147,7 @@ final class SimulatedShards {
     /** Returns the time that a message, a commit or a thread takes. */
     double delayMillis() {
         double dice = faulty ? random.nextDouble() : 1;
-        return random.nextDouble(dice < 0.001 ? 2500 : dice < 0.1 ? 40 : 1);
+        return random.nextDouble(dice < 0.001 && stalls ? 2500 : dice < 0.1 ? 40 : 1);
     }
 
     void soon(Runnable action) {
@@ -308,13 +312,13 @@ final class SimulatedShards {
                 }
             }));
         }
-        if (faulty && random.nextInt(30) == 0) {
+        if (faulty && (stalls || !(request instanceof ShardRequest.Lock)) && random.nextInt(30) == 0) {
             after(random.nextDouble(random.nextInt(10) == 0 ? 3000 : 5), () -> replica.leader.handle(request, _ -> {}));
         }
     }
 
     private boolean isLost() {
-        return faulty && random.nextInt(1000) == 0;
+        return faulty && stalls && random.nextInt(1000) == 0;
     }
 
     /** Sends a request as the planted bug would. */
