@@ -25,6 +25,7 @@
     <module>embedded</module>
     <module>backup</module>
     <module>replication</module>
+    <module>sharding</module>
     <module>service</module>
     <module>console</module>
     <module>server</module>
@@ -129,6 +130,11 @@
       <dependency>
         <groupId>dev.varve</groupId>
         <artifactId>varve-replication</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-sharding</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -6,6 +6,7 @@ module dev.varve.server {
     requires dev.varve.redis;
     requires dev.varve.replication;
     requires dev.varve.service;
+    requires dev.varve.sharding;
     requires transitive dev.varve.storage;
     requires io.netty.buffer;
     requires io.netty.codec;

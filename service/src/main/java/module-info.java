@@ -4,6 +4,7 @@ module dev.varve.service {
     requires transitive dev.varve.protocol;
     requires transitive dev.varve.redis;
     requires transitive dev.varve.replication;
+    requires transitive dev.varve.sharding;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;
     requires org.slf4j;

@@ -22,6 +22,7 @@ module dev.varve.storage {
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.format to
             dev.varve.backup,
@@ -32,6 +33,7 @@ module dev.varve.storage {
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.log to
             dev.varve.backup,
@@ -50,6 +52,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.manifest to
             dev.varve.backup,
@@ -70,9 +73,11 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.maintenance to
             dev.varve.replication,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.engine to
             dev.varve.backup,
@@ -81,5 +86,6 @@ module dev.varve.storage {
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,
+            dev.varve.sharding,
             dev.varve.testkit;
 }

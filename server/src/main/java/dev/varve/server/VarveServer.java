@@ -8,6 +8,7 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
@@ -15,6 +16,8 @@ import dev.varve.server.net.EventLoops;
 import dev.varve.server.resp.RespListener;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
+import dev.varve.sharding.Shards;
+import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -133,7 +136,8 @@ public final class VarveServer implements AutoCloseable {
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting);
+            Consumer<ShardHost> shards = host -> Shards.install(host, ofStore, sharedReads, JobListener.NONE);
+            served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
@@ -264,17 +268,21 @@ public final class VarveServer implements AutoCloseable {
         }
     }
 
-    /** @param onWaiting receives the reason if the node has to wait for its store */
+    /**
+     * @param onWaiting receives the reason if the node has to wait for its store
+     * @param shards prepares a node of a cluster for shards
+     */
     private static ServedStore open(
             ServerOptions options,
             @Nullable ClusterOptions cluster,
             NodeProfile profile,
             Environment environment,
             Executor reads,
-            Consumer<String> onWaiting) {
+            Consumer<String> onWaiting,
+            Consumer<ShardHost> shards) {
         try {
             if (cluster != null) {
-                return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting);
+                return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting, shards);
             }
             Store store = Store.open(options.data(), withRetention(options.store()), environment);
             return new StandaloneStore(

@@ -30,10 +30,20 @@ final class Rules {
             Map.entry("embedded", List.of("commands", "storage")),
             Map.entry("backup", List.of("embedded", "commands", "protocol", "storage")),
             Map.entry("replication", List.of("commands", "storage")),
-            Map.entry("service", List.of("replication", "redis", "commands", "protocol", "storage")),
+            Map.entry("sharding", List.of("replication", "commands", "storage")),
+            Map.entry("service", List.of("sharding", "replication", "redis", "commands", "protocol", "storage")),
             Map.entry("console", List.of()),
             Map.entry(
-                    "server", List.of("service", "console", "redis", "replication", "commands", "protocol", "storage")),
+                    "server",
+                    List.of(
+                            "service",
+                            "console",
+                            "redis",
+                            "sharding",
+                            "replication",
+                            "commands",
+                            "protocol",
+                            "storage")),
             Map.entry("client", List.of("protocol")),
             Map.entry("cli", List.of("server", "redis", "backup", "client", "commands", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
@@ -145,9 +155,12 @@ final class Rules {
                 .that()
                 .resideInAnyPackage("dev.varve.server.http..", "dev.varve.server.resp..", "dev.varve.server.net..")
                 .should()
-                .dependOnClassesThat(
-                        resideInAnyPackage(packagesOf("storage"), packagesOf("commands"), packagesOf("replication"))
-                                .and(DescribedPredicate.not(nameMatching(VOCABULARY))))
+                .dependOnClassesThat(resideInAnyPackage(
+                                packagesOf("storage"),
+                                packagesOf("commands"),
+                                packagesOf("replication"),
+                                packagesOf("sharding"))
+                        .and(DescribedPredicate.not(nameMatching(VOCABULARY))))
                 .because("a protocol decodes, calls the service, and encodes; what a client can ask is defined there");
     }
 
@@ -243,7 +256,7 @@ final class Rules {
     private static ArchRule heap() {
         return noClasses()
                 .that()
-                .resideInAnyPackage(packagesOf("commands"), packagesOf("replication"))
+                .resideInAnyPackage(packagesOf("commands"), packagesOf("replication"), packagesOf("sharding"))
                 .should()
                 .accessTargetWhere(calls("java.lang.Runtime", "maxMemory"))
                 .because("a replica takes its memory from the budget in its Environment, not from the whole heap");

@@ -4,6 +4,9 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Decodes the body of a message between nodes. Throws an {@link IllegalArgumentException} if the body is invalid. */
 public final class BodyReader {
@@ -106,6 +109,25 @@ public final class BodyReader {
 
     public String text() {
         return new String(shortBytes(), StandardCharsets.UTF_8);
+    }
+
+    /** See {@link BodyWriter#texts}. */
+    public List<String> texts() {
+        List<String> texts = new ArrayList<>();
+        for (int left = checked(i32()); left > 0; left--) {
+            texts.add(text());
+        }
+        return texts;
+    }
+
+    /** See {@link BodyWriter#optionalText}. */
+    public @Nullable String optionalText() {
+        return u8() == 0 ? null : text();
+    }
+
+    /** See {@link BodyWriter#optionalBytes}. */
+    public byte @Nullable [] optionalBytes() {
+        return u8() == 0 ? null : longBytes();
     }
 
     private int checked(int length) {

@@ -4,6 +4,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes the body of a message between nodes, little-endian. Not thread-safe. */
 public final class BodyWriter {
@@ -56,6 +58,23 @@ public final class BodyWriter {
 
     public BodyWriter text(String text) {
         return shortBytes(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Writes how many texts there are, and then each one. */
+    public BodyWriter texts(List<String> texts) {
+        i32(texts.size());
+        texts.forEach(this::text);
+        return this;
+    }
+
+    /** Writes 0 for null, and otherwise 1 and the text. */
+    public BodyWriter optionalText(@Nullable String text) {
+        return text == null ? u8(0) : u8(1).text(text);
+    }
+
+    /** Like {@link #optionalText}, for {@link #longBytes}. */
+    public BodyWriter optionalBytes(byte @Nullable [] bytes) {
+        return bytes == null ? u8(0) : u8(1).longBytes(bytes);
     }
 
     /** Returns the body. The caller owns the array and must not use this writer afterwards. */

@@ -67,6 +67,15 @@ public final class MessageIds {
     /** Asks a replica of a shard who leads. */
     public static final int SHARD_LEADER = 92;
 
+    /** Asks the root's leader to enable shards, to split or move one, or to keep a prefix. */
+    public static final int SHARD_JOB = 95;
+
+    /** Asks a node for the reports of all its replicas. */
+    public static final int SHARD_REPORT = 96;
+
+    /** Asks a node for one step of a job. */
+    public static final int SHARD_ORDER = 97;
+
     /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
      * cluster is sharded only at a level that tells that all nodes know them.
      */

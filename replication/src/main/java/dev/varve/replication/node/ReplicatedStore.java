@@ -6,6 +6,7 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
+import dev.varve.commands.SystemRows;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.users.Users;
@@ -15,6 +16,7 @@ import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
@@ -34,6 +36,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.IncomingState;
 import dev.varve.storage.files.ShippedState;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
@@ -472,6 +475,11 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 && fetcher.progress() == null
                 && peers.known().isMember()
                 && hasUsers();
+    }
+
+    @Override
+    public void writeRows(long term, SystemRows rows, Consumer<@Nullable StoreException> callback) {
+        MemberRegister.write(raft, term, rows.addTo(new FrameEncoder(0)), "the change was not committed: ", callback);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.messages.MessageIds;
@@ -52,6 +53,7 @@ public final class ShardHost {
     private final Map<Integer, CallHandler> handlers = new HashMap<>();
 
     private final Places places = new Places();
+    private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
 
@@ -168,6 +170,22 @@ public final class ShardHost {
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
     public boolean knowsLeader() {
         return knowsLeader.getAsBoolean();
+    }
+
+    /** Keeps an object of a higher module for the life of the node, so that all who have the node can find it. */
+    public void attach(Object part) {
+        attachments.put(part.getClass(), part);
+    }
+
+    /** Returns the {@linkplain #attach attached} object of a class, or null. */
+    public <T> @Nullable T attached(Class<T> type) {
+        return type.cast(attachments.get(type));
+    }
+
+    /** Returns the users of the root; null until it has started. */
+    public @Nullable Users users() {
+        RootView view = root;
+        return view == null ? null : view.known();
     }
 
     /** Returns whether this node is adding another one to the root. None begins while the catalogue holds joins. */

@@ -1,5 +1,6 @@
 package dev.varve.replication.node;
 
+import dev.varve.commands.SystemRows;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.transport.RaftTransport;
@@ -41,6 +42,13 @@ public interface ShardReplica extends Replica {
 
     /** Returns whether this node's root has {@link #usersRevision}. A read checks this after it has read. */
     boolean hasUsers();
+
+    /**
+     * Writes rows of the system that no command reads, past the sequencer. They commit only in the given term.
+     *
+     * @param callback receives null once they are applied, or why they are not. An unknown outcome ends the term
+     */
+    void writeRows(long term, SystemRows rows, Consumer<@Nullable StoreException> callback);
 
     /** Flushes the store. Never blocks. The callback receives null, or why that failed. */
     void flush(Consumer<@Nullable StoreException> callback);

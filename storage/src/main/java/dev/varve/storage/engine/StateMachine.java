@@ -59,6 +59,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -91,7 +92,7 @@ public final class StateMachine implements Closeable {
     private final Quiet quiet;
     private volatile long settledRevision;
     private volatile boolean closed;
-    private volatile @Nullable SystemChanges systemChanges;
+    private volatile SystemChanges[] systemChanges = {};
 
     /** Replays the log, and starts the background work; see {@link StateOpening}. */
     StateMachine(
@@ -294,8 +295,7 @@ public final class StateMachine implements Closeable {
         users.publish(visible, applier.applied().revision());
         settledRevision = applier.applied().settledRevision();
         newDeadlines.published();
-        SystemChanges listener = systemChanges;
-        if (listener != null) {
+        for (SystemChanges listener : systemChanges) {
             listener.published(visible.revision());
         }
         flushDeletes();
@@ -327,9 +327,10 @@ public final class StateMachine implements Closeable {
         ClusterLevel.check(level, "the store");
         users.applying(frame);
         newDeadlines.applying(frame);
-        SystemChanges listener = systemChanges;
-        if (listener != null && frame.keyspace() == Frames.SYSTEM) {
-            listener.applying(frame);
+        if (frame.keyspace() == Frames.SYSTEM) {
+            for (SystemChanges listener : systemChanges) {
+                listener.applying(frame);
+            }
         }
         if (frame.kind() == FrameKind.SPLIT && owner == LogOwner.GROUP) {
             halt.applying(frame);
@@ -698,9 +699,11 @@ public final class StateMachine implements Closeable {
         return manifestState().isSharded();
     }
 
-    /** Sets the one listener that learns of all changes of the system keyspace from now on. */
-    public void listenToSystem(SystemChanges listener) {
-        systemChanges = listener;
+    /** Adds a listener that learns of all changes of the system keyspace from now on. */
+    public synchronized void listenToSystem(SystemChanges listener) {
+        SystemChanges[] more = Arrays.copyOf(systemChanges, systemChanges.length + 1);
+        more[more.length - 1] = listener;
+        systemChanges = more;
     }
 
     /** Reports changes of users. */

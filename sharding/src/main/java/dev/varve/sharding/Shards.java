@@ -1,0 +1,104 @@
+package dev.varve.sharding;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.JobListener;
+import dev.varve.sharding.jobs.ShardAdmin;
+import dev.varve.storage.io.Environment;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shards of a cluster, as one node sees them. A request asks {@link #isSharded}, which is one volatile read, and
+ * uses nothing else unless that is true. Thread-safe.
+ */
+public final class Shards {
+
+    private static final Shards NONE = new Shards();
+
+    private final MapKeeper keeper = new MapKeeper();
+    private final @Nullable Node node;
+    private final ShardAdmin admin;
+
+    /** The parts that a single server lacks. */
+    private record Node(ShardHost host, Environment environment, Executor blocking) {}
+
+    private Shards() {
+        this.node = null;
+        this.admin = ShardAdmin.ofSingleServer();
+    }
+
+    private Shards(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
+        this.node = new Node(host, environment, blocking);
+        keeper.follow(host);
+        this.admin = ShardAdmin.start(host, keeper, environment, blocking, listener);
+    }
+
+    /**
+     * Lets a node take part in shards. Must be called before its first replica starts. Everything ends with the node.
+     *
+     * @param blocking runs tasks that may wait for the disk
+     */
+    public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
+        Shards shards = new Shards(host, environment, blocking, listener);
+        host.attach(shards);
+        return shards;
+    }
+
+    /** Returns what was {@linkplain #install installed} on a node. That of a single server is never sharded. */
+    public static Shards of(ServedStore served) {
+        ShardHost host = served.shards();
+        Shards installed = host == null ? null : host.attached(Shards.class);
+        return installed == null ? NONE : installed;
+    }
+
+    /** Returns whether this node knows that the keys have left the root. Once true, it stays true. */
+    public boolean isSharded() {
+        return keeper.map().isSharded();
+    }
+
+    /** Returns the latest map. */
+    public ShardMap map() {
+        return keeper.map();
+    }
+
+    /** Takes note of a descriptor and of its children, unless newer ones are known. */
+    public void learn(Descriptor descriptor) {
+        keeper.learn(descriptor);
+    }
+
+    /** Adds a task that runs after each change of the map. It runs on any thread, and must be quick. */
+    public void onChange(Runnable listener) {
+        keeper.onChange(listener);
+    }
+
+    /** Returns the calls of operators. */
+    public ShardAdmin admin() {
+        return admin;
+    }
+
+    /** Returns the host of this node's replicas. A single server has none. */
+    public ShardHost host() {
+        return node().host;
+    }
+
+    /** Returns the environment of the node. A single server has none here. */
+    public Environment environment() {
+        return node().environment;
+    }
+
+    /** Returns the executor for tasks that may wait for the disk. A single server has none here. */
+    public Executor blocking() {
+        return node().blocking;
+    }
+
+    private Node node() {
+        if (node == null) {
+            throw new IllegalStateException("a single server has no shards");
+        }
+        return node;
+    }
+}

@@ -1,0 +1,213 @@
+package dev.varve.sharding.catalogue;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.messages.MessageIds;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows of the root about shards, at one revision. Only the root's leader changes them. The descriptors and voters
+ * are hints: each shard has the truth about its own. Immutable.
+ */
+public final class Catalogue implements ShardPlaces {
+
+    /** The catalogue of a cluster without shards. */
+    public static final Catalogue EMPTY =
+            new Catalogue(0, new TreeMap<>(), new TreeSet<>(Arrays::compareUnsigned), new TreeMap<>());
+
+    /** So many ended jobs keep their rows. */
+    static final int ENDED_JOBS_MAX = 32;
+
+    private final int replicas;
+    private final NavigableMap<Integer, Listed> listed;
+    private final NavigableSet<byte[]> kept;
+    private final NavigableMap<Long, Job> jobs;
+    private final List<Job> running;
+    private final List<Integer> ids;
+
+    /** The change of one row. */
+    public sealed interface Change permits Replicas, Listed, Kept, Job, Forgotten {}
+
+    /** The number of replicas that each shard should have. */
+    public record Replicas(int count) implements Change {}
+
+    /** A shard whose group has committed an entry, with the ids of its voters. */
+    public record Listed(Descriptor descriptor, List<String> voters) implements Change {
+        public Listed {
+            voters = voters.stream().sorted().toList();
+        }
+
+        public int id() {
+            return descriptor.id();
+        }
+    }
+
+    /** Forbids splits inside a prefix, or allows them again. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Kept(byte[] prefix, boolean isKept) implements Change {}
+
+    /** Deletes the row of an ended job. */
+    public record Forgotten(long job) implements Change {}
+
+    private Catalogue(
+            int replicas,
+            NavigableMap<Integer, Listed> listed,
+            NavigableSet<byte[]> kept,
+            NavigableMap<Long, Job> jobs) {
+        this.replicas = replicas;
+        this.listed = listed;
+        this.kept = kept;
+        this.jobs = jobs;
+        this.running = jobs.values().stream().filter(Job::isRunning).toList();
+        Set<Integer> all = new TreeSet<>(listed.keySet());
+        running.stream().filter(job -> job.child() != 0).forEach(job -> all.add(job.child()));
+        listed.values().forEach(shard -> shard.descriptor.children().forEach(child -> all.add(child.id())));
+        this.ids = List.copyOf(all);
+    }
+
+    /** Returns this catalogue after some changes. */
+    public Catalogue with(List<? extends Change> changes) {
+        int count = replicas;
+        NavigableMap<Integer, Listed> newListed = new TreeMap<>(listed);
+        NavigableSet<byte[]> newKept = new TreeSet<>(kept);
+        NavigableMap<Long, Job> newJobs = new TreeMap<>(jobs);
+        for (Change change : changes) {
+            switch (change) {
+                case Replicas wanted -> count = wanted.count;
+                case Listed shard -> newListed.put(shard.id(), shard);
+                case Kept prefix when prefix.isKept -> newKept.add(prefix.prefix);
+                case Kept prefix -> newKept.remove(prefix.prefix);
+                case Job job -> newJobs.put(job.number(), job);
+                case Forgotten old -> newJobs.remove(old.job);
+            }
+        }
+        return new Catalogue(count, newListed, newKept, newJobs);
+    }
+
+    /** Adds to some changes the deletes of the jobs that have ended first. The highest number always keeps its row. */
+    public List<Change> forgettingOldJobs(List<? extends Change> changes) {
+        Catalogue after = with(changes);
+        List<Change> all = new ArrayList<>(changes);
+        after.jobs.values().stream()
+                .filter(job -> !job.isRunning())
+                .sorted(Comparator.comparingLong(Job::endedMicros)
+                        .thenComparingLong(Job::number)
+                        .reversed())
+                .skip(ENDED_JOBS_MAX)
+                .filter(job -> job.number() != after.jobs.lastKey())
+                .forEach(job -> all.add(new Forgotten(job.number())));
+        return all;
+    }
+
+    /** Returns whether shards are enabled, or are being enabled. */
+    public boolean isEnabled() {
+        return replicas != 0;
+    }
+
+    /** Returns the number of replicas that each shard should have; 0 without shards. */
+    public int replicas() {
+        return replicas;
+    }
+
+    /** Returns the listed shards, by ascending ids. */
+    public List<Listed> listed() {
+        return List.copyOf(listed.values());
+    }
+
+    public @Nullable Listed listed(int shard) {
+        return listed.get(shard);
+    }
+
+    /** Returns the listed shard that has a key, or null. */
+    public @Nullable Listed listedWith(byte[] key) {
+        return listed.values().stream()
+                .filter(shard -> shard.descriptor.has(key))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns the kept prefixes, in the order of keys. */
+    public List<byte[]> keptPrefixes() {
+        return List.copyOf(kept);
+    }
+
+    public boolean isKept(byte[] prefix) {
+        return kept.contains(prefix);
+    }
+
+    /** Returns whether a boundary at a key would leave keys with a prefix on both sides. */
+    public static boolean cuts(byte[] key, byte[] prefix) {
+        return key.length > prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
+    }
+
+    /** Returns the running jobs, and the last ones that have ended, by ascending numbers. */
+    public Collection<Job> jobs() {
+        return List.copyOf(jobs.values());
+    }
+
+    public @Nullable Job job(long number) {
+        return jobs.get(number);
+    }
+
+    public List<Job> runningJobs() {
+        return running;
+    }
+
+    /** Returns the running job that changes or creates a shard, or null. There is at most one. */
+    public @Nullable Job jobOf(int shard) {
+        return running.stream().filter(job -> job.concerns(shard)).findFirst().orElse(null);
+    }
+
+    public long nextJobNumber() {
+        return jobs.isEmpty() ? 1 : jobs.lastKey() + 1;
+    }
+
+    /** Returns an id that no shard has had. A split is never cancelled, so each id stays in the catalogue. */
+    public int nextShardId() {
+        return ids.isEmpty() ? 1 : ids.getLast() + 1;
+    }
+
+    @Override
+    public List<Integer> shards() {
+        return ids;
+    }
+
+    /** Returns the nodes of the voters, and then those that a job gives a replica. */
+    @Override
+    public List<String> nodes(int shard) {
+        Set<String> nodes = new LinkedHashSet<>();
+        Listed row = listed.get(shard);
+        if (row != null) {
+            row.voters.forEach(member -> nodes.add(MessageIds.node(member)));
+        }
+        Job job = jobOf(shard);
+        String target = job == null ? null : job.to();
+        if (target != null) {
+            nodes.add(target);
+        } else if (job != null && job.child() == shard && job.step() != Job.Step.TRIM) {
+            nodes.addAll(job.nodes());
+        }
+        return List.copyOf(nodes);
+    }
+
+    /** Returns how many replicas a node has when the running jobs have added theirs. */
+    public int replicasOn(String node) {
+        return (int) ids.stream().filter(shard -> nodes(shard).contains(node)).count();
+    }
+
+    @Override
+    public boolean holdsJoins() {
+        return running.stream().anyMatch(job -> job.kind() == Job.Kind.ENABLE && !listed.containsKey(job.child()));
+    }
+}

@@ -1,0 +1,126 @@
+package dev.varve.sharding.catalogue;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+
+/** The bytes of the catalogue's rows: {@code docs/formats/catalogue.md}. */
+public final class CatalogueRows {
+
+    /** The first bytes of the keys. */
+    static final byte SETTINGS = 12;
+
+    private static final byte SHARD = 13;
+    private static final byte KEPT = 14;
+    static final byte JOB = 15;
+
+    private static final int FORMAT = 1;
+    private static final byte[] NO_VALUE = {};
+
+    private CatalogueRows() {}
+
+    /** Adds some changes to a write. They become its first frames if there are none. */
+    public static FrameEncoder addTo(FrameEncoder frames, List<? extends Catalogue.Change> changes) {
+        for (Catalogue.Change change : changes) {
+            byte[] value = value(change);
+            byte kind = value.length == 0 ? FrameKind.DELETE : FrameKind.PUT;
+            frames.add(kind, frames.frames() == 0, Frames.SYSTEM, key(change), value);
+        }
+        return frames;
+    }
+
+    static byte[] key(Catalogue.Change change) {
+        return switch (change) {
+            case Catalogue.Replicas _ -> new byte[] {SETTINGS};
+            case Catalogue.Listed shard ->
+                key(SHARD, Integer.BYTES).putInt(shard.id()).array();
+            case Catalogue.Kept kept ->
+                key(KEPT, kept.prefix().length).put(kept.prefix()).array();
+            case Job job -> key(JOB, Long.BYTES).putLong(job.number()).array();
+            case Catalogue.Forgotten old ->
+                key(JOB, Long.BYTES).putLong(old.job()).array();
+        };
+    }
+
+    private static ByteBuffer key(byte kind, int more) {
+        return ByteBuffer.allocate(1 + more).put(kind);
+    }
+
+    /** Returns no bytes for a delete. */
+    static byte[] value(Catalogue.Change change) {
+        BodyWriter out = new BodyWriter(128).u8(FORMAT);
+        return switch (change) {
+            case Catalogue.Replicas replicas -> out.i32(replicas.count()).bytes();
+            case Catalogue.Listed shard ->
+                out.longBytes(shard.descriptor().encode()).texts(shard.voters()).bytes();
+            case Catalogue.Kept kept -> kept.isKept() ? out.bytes() : NO_VALUE;
+            case Job job -> write(out, job).bytes();
+            case Catalogue.Forgotten _ -> NO_VALUE;
+        };
+    }
+
+    /** @throws StoreException of kind {@code CORRUPTION} if this version cannot read the row */
+    static Catalogue.Change decode(byte[] key, byte[] value) {
+        try {
+            BodyReader in = new BodyReader(value);
+            int format = in.u8();
+            if (format != FORMAT) {
+                throw new IllegalArgumentException("its format is " + format + ", not " + FORMAT);
+            }
+            return switch (key[0]) {
+                case SETTINGS -> new Catalogue.Replicas(in.i32());
+                case SHARD -> new Catalogue.Listed(Descriptor.decode(in.longBytes()), in.texts());
+                case KEPT -> new Catalogue.Kept(Arrays.copyOfRange(key, 1, key.length), true);
+                case JOB -> readJob(in);
+                default -> throw new IllegalArgumentException("its kind is " + key[0]);
+            };
+        } catch (IllegalArgumentException e) {
+            throw new StoreException(
+                    StoreException.Kind.CORRUPTION, "a row of the catalogue is invalid: " + e.getMessage(), e);
+        }
+    }
+
+    /** Writes a job, in a row or in a message. */
+    public static BodyWriter write(BodyWriter out, Job job) {
+        return out.i64(job.number())
+                .i64(job.request())
+                .text(job.kind().name())
+                .text(job.step().name())
+                .i32(job.shard())
+                .i32(job.child())
+                .optionalBytes(job.key())
+                .texts(job.nodes())
+                .optionalText(job.source())
+                .optionalText(job.to())
+                .text(job.user())
+                .i64(job.startedMicros())
+                .i64(job.endedMicros())
+                .text(job.note());
+    }
+
+    /** Reads a job. Throws an {@link IllegalArgumentException} if the bytes are none. */
+    public static Job readJob(BodyReader in) {
+        return new Job(
+                in.i64(),
+                in.i64(),
+                Job.Kind.valueOf(in.text()),
+                Job.Step.valueOf(in.text()),
+                in.i32(),
+                in.i32(),
+                in.optionalBytes(),
+                in.texts(),
+                in.optionalText(),
+                in.optionalText(),
+                in.text(),
+                in.i64(),
+                in.i64(),
+                in.text());
+    }
+}

@@ -1,0 +1,123 @@
+package dev.varve.sharding.catalogue;
+
+import dev.varve.replication.messages.MessageIds;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A split or a move, as its row in the catalogue describes it. Immutable; nobody may modify the key.
+ *
+ * @param number counts the jobs of the cluster, from 1
+ * @param request identifies the operator's request, so that its repetition finds this job; 0 if there was none
+ * @param shard the shard that is split or moved; 0 when shards are enabled
+ * @param child the new shard of a split; 0 in a move
+ * @param key the first key of the child; null unless the kind is {@link Kind#SPLIT}
+ * @param nodes the nodes that link the child
+ * @param source the member that a move takes out of the group, such as {@code a:17}; null if it only adds one
+ * @param to the node that gets a replica; null if the move only removes one
+ * @param user who has asked for it; empty if the cluster has started it
+ * @param startedMicros in cluster time
+ * @param endedMicros in cluster time; 0 while it runs
+ * @param note why it was cancelled, or empty
+ */
+@SuppressWarnings("ArrayRecordComponent") // Jobs are compared by number and step.
+public record Job(
+        long number,
+        long request,
+        Kind kind,
+        Step step,
+        int shard,
+        int child,
+        byte @Nullable [] key,
+        List<String> nodes,
+        @Nullable String source,
+        @Nullable String to,
+        String user,
+        long startedMicros,
+        long endedMicros,
+        String note)
+        implements Catalogue.Change {
+
+    /** What a job does. Rows have these names. */
+    public enum Kind {
+        /** Splits the root, which gives all keys to the first shard. */
+        ENABLE,
+        SPLIT,
+        /** Moves, adds or removes a replica. */
+        MOVE,
+        /** Replaces a missing replica on its own node. */
+        REFILL
+    }
+
+    /** What a job does now, or how it has ended. Rows have these names. */
+    public enum Step {
+        /** The replicas of the parent flush, so that the split halts them only briefly. */
+        FLUSH,
+        /** The leader of the parent writes the split. */
+        WRITE,
+        /** The replicas link the child, which elects its leader. */
+        LINK,
+        /** The first shard gets the wanted number of voters. */
+        MEMBERS,
+        /** Parent and child delete their foreign keys. */
+        TRIM,
+        /** The target of a move fetches a checkpoint. */
+        FETCH,
+        /** The group changes its voters. */
+        SWAP,
+        DONE,
+        /** A move has ended, and the voters are the same as before. */
+        CANCELLED
+    }
+
+    public Job {
+        nodes = List.copyOf(nodes);
+    }
+
+    public boolean isRunning() {
+        return step != Step.DONE && step != Step.CANCELLED;
+    }
+
+    /** Returns the node that a move takes a replica from, or null. */
+    public @Nullable String from() {
+        return source == null ? null : MessageIds.node(source);
+    }
+
+    /** Returns whether this job changes a shard, or creates it. */
+    public boolean concerns(int id) {
+        return shard == id || (child != 0 && child == id);
+    }
+
+    /** Returns this job at another step. */
+    public Job at(Step next) {
+        return with(next, 0, "");
+    }
+
+    public Job done(long nowMicros) {
+        return with(Step.DONE, nowMicros, "");
+    }
+
+    public Job cancelled(long nowMicros, String why) {
+        return with(Step.CANCELLED, nowMicros, why);
+    }
+
+    private Job with(Step next, long ended, String why) {
+        return new Job(
+                number, request, kind, next, shard, child, key, nodes, source, to, user, startedMicros, ended, why);
+    }
+
+    /** Returns what the job does, such as "move shard 2 from c to d". The words include no key. */
+    public String describe() {
+        return switch (kind) {
+            case ENABLE -> "enable shards";
+            case SPLIT -> "split shard " + child + " off shard " + shard;
+            case REFILL -> "refill the replica of shard " + shard + " on " + to;
+            case MOVE ->
+                source == null
+                        ? "add a replica of shard " + shard + " on " + to
+                        : to == null
+                                ? "remove the replica of shard " + shard + " on " + from()
+                                : "move shard " + shard + " from " + from() + " to " + to;
+        };
+    }
+}

@@ -1,0 +1,30 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.sharding.catalogue.Catalogue;
+import java.util.List;
+
+/** What the root's leader does next for a shard. */
+sealed interface Action {
+
+    /** Does nothing now. The words continue "The job waits, because". */
+    record Wait(String why) implements Action {}
+
+    /** Changes the catalogue in one write. */
+    record Write(List<Catalogue.Change> changes) implements Action {
+        Write(Catalogue.Change... changes) {
+            this(List.of(changes));
+        }
+    }
+
+    /**
+     * Sends orders side by side.
+     *
+     * @param then follows if all have succeeded, unless another job has got the shard meanwhile
+     * @param mayFail true if it also follows after failures
+     */
+    record Send(List<Order> orders, Action then, boolean mayFail) implements Action {
+        Send(Order order, Action then) {
+            this(List.of(order), then, false);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaReport;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a node says about itself and its replicas.
+ *
+ * @param replicaLimit the most replicas of shards that it takes
+ * @param splitLimit the most replicas that splits may give it
+ * @param roomBytes the free space of its disk, beside the log of one more replica
+ * @param replicas by the id of the shard, with the root
+ * @param waits what each job waits for, by its number. Only the root's leader knows that
+ */
+record NodeReport(
+        int replicaLimit, int splitLimit, long roomBytes, Map<Integer, Replica> replicas, Map<Long, String> waits) {
+
+    /**
+     * One replica.
+     *
+     * @param descriptor null while the replica has no data, is not open, or cannot read it
+     * @param leads true if it leads in its term, and has committed an entry of that term
+     * @param halted true if it has applied a split, and has yet to link the child
+     */
+    record Replica(
+            String node, ReplicaReport report, @Nullable Descriptor descriptor, boolean leads, boolean halted) {
+
+        String member() {
+            return report.member();
+        }
+
+        /** Returns whether it has data, and takes part in its group if it is a member. */
+        boolean runs() {
+            return report.state() == ReplicaReport.State.RUNNING;
+        }
+
+        /** Returns the voters in the newest configuration of its log, sorted. */
+        List<String> voters() {
+            return report.voters().stream().sorted().toList();
+        }
+
+        /** Returns the voters and the learners, sorted. */
+        List<String> members() {
+            return Stream.concat(report.voters().stream(), report.learners().stream())
+                    .sorted()
+                    .toList();
+        }
+
+        /** Returns the nodes of these members. */
+        List<String> memberNodes() {
+            return members().stream().map(MessageIds::node).distinct().toList();
+        }
+    }
+
+    byte[] encode() {
+        BodyWriter out = new BodyWriter(1024).i32(replicaLimit).i32(splitLimit).i64(roomBytes);
+        out.i32(replicas.size());
+        for (Replica replica : replicas.values()) {
+            out.longBytes(replica.report.encode())
+                    .optionalBytes(replica.descriptor == null ? null : replica.descriptor.encode())
+                    .u8(replica.leads ? 1 : 0)
+                    .u8(replica.halted ? 1 : 0);
+        }
+        out.i32(waits.size());
+        waits.forEach((job, why) -> out.i64(job).text(why));
+        return out.bytes();
+    }
+
+    static NodeReport decode(String node, byte[] body) {
+        BodyReader in = new BodyReader(body);
+        NodeReport decoded = new NodeReport(in.i32(), in.i32(), in.i64(), new TreeMap<>(), new HashMap<>());
+        for (int left = in.i32(); left > 0; left--) {
+            ReplicaReport report = ReplicaReport.decode(in.longBytes());
+            byte[] row = in.optionalBytes();
+            Descriptor descriptor = row == null ? null : Descriptor.decode(row);
+            decoded.replicas.put(report.shard(), new Replica(node, report, descriptor, in.u8() != 0, in.u8() != 0));
+        }
+        for (int left = in.i32(); left > 0; left--) {
+            decoded.waits.put(in.i64(), in.text());
+        }
+        return decoded;
+    }
+}

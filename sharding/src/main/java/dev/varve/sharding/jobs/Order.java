@@ -1,0 +1,84 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the root's leader asks one node to do with its replica of a shard. An order may arrive late or twice, also from
+ * a deposed leader. So each one that changes a shard names the state that it expects.
+ */
+@SuppressWarnings("ArrayRecordComponent") // Never compared.
+sealed interface Order {
+
+    String node();
+
+    int shard();
+
+    record Flush(String node, int shard) implements Order {}
+
+    /** Asks for a key at which the shard can be split. The answer has its bytes. */
+    record ChooseKey(String node, int shard, List<byte[]> keptPrefixes) implements Order {}
+
+    /** Asks the leader to write a split, if its descriptor has this version. Without a key it enables shards. */
+    record Split(String node, int shard, long version, byte @Nullable [] key, int child) implements Order {}
+
+    /** Asks the leader to delete its foreign keys, if its descriptor has this version. */
+    record Trim(String node, int shard, long version) implements Order {}
+
+    /**
+     * Asks the leader to change the voters. Success confirms that the wanted voters are committed, that there is no
+     * other member, and that no change is under way. So equal lists only ask for that confirmation.
+     */
+    record SetVoters(String node, int shard, List<String> expected, List<String> wanted) implements Order {}
+
+    /** Asks a node to create a replica, unless it has one, and to fetch its data from another node. */
+    record Create(String node, int shard, String from) implements Order {}
+
+    /** Asks a node to delete its replica, if that is this member. */
+    record Delete(String node, int shard, String member) implements Order {}
+
+    default byte[] encode() {
+        BodyWriter out = new BodyWriter(128).i32(shard());
+        return (switch (this) {
+                    case Flush _ -> out.u8(1);
+                    case ChooseKey order -> {
+                        out.u8(2).i32(order.keptPrefixes.size());
+                        order.keptPrefixes.forEach(out::longBytes);
+                        yield out;
+                    }
+                    case Split order ->
+                        out.u8(3).i64(order.version).optionalBytes(order.key).i32(order.child);
+                    case Trim order -> out.u8(4).i64(order.version);
+                    case SetVoters order -> out.u8(5).texts(order.expected).texts(order.wanted);
+                    case Create order -> out.u8(6).text(order.from);
+                    case Delete order -> out.u8(7).text(order.member);
+                })
+                .bytes();
+    }
+
+    /** @param node the node that has got the order */
+    static Order decode(String node, byte[] body) {
+        BodyReader in = new BodyReader(body);
+        int shard = in.i32();
+        int kind = in.u8();
+        return switch (kind) {
+            case 1 -> new Flush(node, shard);
+            case 2 -> {
+                List<byte[]> prefixes = new ArrayList<>();
+                for (int left = in.i32(); left > 0; left--) {
+                    prefixes.add(in.longBytes());
+                }
+                yield new ChooseKey(node, shard, prefixes);
+            }
+            case 3 -> new Split(node, shard, in.i64(), in.optionalBytes(), in.i32());
+            case 4 -> new Trim(node, shard, in.i64());
+            case 5 -> new SetVoters(node, shard, in.texts(), in.texts());
+            case 6 -> new Create(node, shard, in.text());
+            case 7 -> new Delete(node, shard, in.text());
+            default -> throw new IllegalArgumentException("unknown kind of order: " + kind);
+        };
+    }
+}

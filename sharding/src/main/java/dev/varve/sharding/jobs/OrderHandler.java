@@ -1,0 +1,118 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.ShardLeader;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.ReplicaReport;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Ticker;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** Carries out the {@link Order}s that this node gets. Thread-safe. */
+final class OrderHandler {
+
+    private static final long CONFIRM_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final ShardHost host;
+    private final Ticker ticker;
+
+    OrderHandler(ShardHost host, Ticker ticker) {
+        this.host = host;
+        this.ticker = ticker;
+    }
+
+    /** Starts an order. May wait for the disk, and for the lock of a Raft node. */
+    CompletableFuture<byte[]> carryOut(Order order) {
+        int shard = order.shard();
+        return switch (order) {
+            case Order.Flush _ -> NodeCalls.ended(replica(shard)::flush);
+            case Order.ChooseKey choice -> CompletableFuture.completedFuture(chooseKey(choice));
+            case Order.Split split -> split(split);
+            case Order.Trim trim -> written(done -> leader(shard).trim(trim.version(), done));
+            case Order.SetVoters change -> setVoters(change);
+            case Order.Create create -> NodeCalls.ended(done -> host.create(shard, create.from(), done));
+            case Order.Delete delete -> NodeCalls.ended(done -> host.delete(shard, delete.member(), done));
+        };
+    }
+
+    private byte[] chooseKey(Order.ChooseKey order) {
+        ShardReplica replica = replica(order.shard());
+        try {
+            byte[] key = SplitKey.choose(
+                    replica.store().state(), replica.shardView().descriptor().range(), order.keptPrefixes());
+            if (key == null) {
+                throw new StoreException(
+                        Kind.INVALID_ARGUMENT,
+                        "shard " + order.shard() + " has no two keys that a split could separate outside kept prefixes;"
+                                + " nothing was changed. Name the key at which to split it");
+            }
+            return key;
+        } catch (IOException e) {
+            throw new StoreException(
+                    Kind.IO, "cannot read the keys of shard " + order.shard() + ": " + IoErrors.describe(e), e);
+        }
+    }
+
+    private CompletableFuture<byte[]> split(Order.Split order) {
+        ShardLeader leader = leader(order.shard());
+        // The row of the job holds later joins. One that has begun before must end first.
+        boolean admits = order.shard() == Descriptor.ROOT && host.admitsNode();
+        ReplicaReport report = host.report(order.shard());
+        if (admits || report == null || report.joint()) {
+            throw new StoreException(Kind.OVERLOADED, "the members of the group are changing");
+        }
+        List<String> members = Stream.concat(report.voters().stream(), report.learners().stream())
+                .toList();
+        return written(done -> leader.split(order.version(), order.key(), order.child(), members, done));
+    }
+
+    /** Raft reports success at once if it has nothing to change, also on a deposed leader. So a round follows. */
+    private CompletableFuture<byte[]> setVoters(Order.SetVoters order) {
+        ShardReplica replica = replica(order.shard());
+        long term = replica.leadingTerm();
+        return NodeCalls.ended(done -> replica.changeMembers(order.expected(), order.wanted(), done))
+                .thenCompose(_ -> NodeCalls.ended(
+                        done -> replica.awaitCurrent(Consistency.LINEARIZABLE, ticker.nanos() + CONFIRM_NANOS, done)))
+                .thenApply(nothing -> {
+                    if (term == 0 || term != replica.leadingTerm()) {
+                        throw notLeading(order.shard());
+                    }
+                    return nothing;
+                });
+    }
+
+    private static CompletableFuture<byte[]> written(Consumer<Consumer<Outcome>> write) {
+        return NodeCalls.ended(done -> write.accept(
+                outcome -> done.accept(outcome instanceof Outcome.Failed failed ? failed.failure() : null)));
+    }
+
+    private ShardReplica replica(int shard) {
+        ShardReplica replica = host.replica(shard);
+        if (replica == null) {
+            throw new StoreException(Kind.NO_LEADER, "node '" + host.node() + "' runs no replica of shard " + shard);
+        }
+        return replica;
+    }
+
+    private ShardLeader leader(int shard) {
+        ShardLeader leader = replica(shard).requests().shardLeader();
+        if (leader == null) {
+            throw notLeading(shard);
+        }
+        return leader;
+    }
+
+    private StoreException notLeading(int shard) {
+        return new StoreException(Kind.NO_LEADER, "node '" + host.node() + "' does not lead shard " + shard);
+    }
+}

@@ -1,0 +1,70 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.Sender;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What an operator asks of the root's leader.
+ *
+ * @param id a random number other than 0. A repetition has the same one, and finds the job of the first attempt
+ * @param repeated true if an earlier attempt may have taken effect
+ */
+record Request(long id, boolean repeated, Sender sender, Wish wish) {
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    sealed interface Wish {
+        record Enable(int replicas) implements Wish {}
+
+        record SplitAt(byte[] key) implements Wish {}
+
+        /** Splits a shard at a key that its leader chooses. */
+        record Split(int shard) implements Wish {}
+
+        record Move(
+                int shard, @Nullable String from, @Nullable String to) implements Wish {}
+
+        record Keep(byte[] prefix, boolean isKept) implements Wish {}
+    }
+
+    /** Returns whether the cluster itself or its program asks, whose rights nobody checks. */
+    boolean isOfSystem() {
+        return sender.user().equals(Sender.SYSTEM.user()) && sender.usersRevision() == Sender.SYSTEM.usersRevision();
+    }
+
+    byte[] encode() {
+        BodyWriter out = new BodyWriter(128)
+                .i64(id)
+                .u8(repeated ? 1 : 0)
+                .text(sender.user())
+                .i64(sender.usersRevision())
+                .i64(sender.secretId());
+        return (switch (wish) {
+                    case Wish.Enable enable -> out.u8(1).i32(enable.replicas());
+                    case Wish.SplitAt split -> out.u8(2).longBytes(split.key());
+                    case Wish.Split split -> out.u8(3).i32(split.shard());
+                    case Wish.Move move ->
+                        out.u8(4).i32(move.shard()).optionalText(move.from()).optionalText(move.to());
+                    case Wish.Keep keep -> out.u8(5).longBytes(keep.prefix()).u8(keep.isKept() ? 1 : 0);
+                })
+                .bytes();
+    }
+
+    static Request decode(byte[] body) {
+        BodyReader in = new BodyReader(body);
+        return new Request(in.i64(), in.u8() != 0, new Sender(in.text(), in.i64(), in.i64()), wish(in));
+    }
+
+    private static Wish wish(BodyReader in) {
+        int kind = in.u8();
+        return switch (kind) {
+            case 1 -> new Wish.Enable(in.i32());
+            case 2 -> new Wish.SplitAt(in.longBytes());
+            case 3 -> new Wish.Split(in.i32());
+            case 4 -> new Wish.Move(in.i32(), in.optionalText(), in.optionalText());
+            case 5 -> new Wish.Keep(in.longBytes(), in.u8() != 0);
+            default -> throw new IllegalArgumentException("unknown kind of request: " + kind);
+        };
+    }
+}

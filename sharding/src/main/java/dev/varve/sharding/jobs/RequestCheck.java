@@ -1,0 +1,362 @@
+package dev.varve.sharding.jobs;
+
+import static dev.varve.commands.CommandRights.shown;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Accepts or refuses one request of an operator, as a pure function of the catalogue and the reports. A refusal is a
+ * {@link StoreException}. Its kind is {@code OVERLOADED} if the cause may end by itself within seconds.
+ */
+final class RequestCheck {
+
+    static final int KEPT_PREFIXES_MAX = 1000;
+
+    /** An operator may give a shard so many replicas more than the others have. */
+    private static final int EXTRA_REPLICAS_MAX = 2;
+
+    private final Request request;
+    private final Catalogue catalogue;
+    private final Picture picture;
+
+    RequestCheck(Request request, Catalogue catalogue, Picture picture) {
+        this.request = request;
+        this.catalogue = catalogue;
+        this.picture = picture;
+    }
+
+    /** Returns the rows for the request. A new job is the last one. A split must have its key by now. */
+    List<Catalogue.Change> changes() {
+        checkBasics(request.wish(), catalogue, picture.nodes());
+        return switch (request.wish()) {
+            case Wish.Enable(int replicas) -> enable(replicas);
+            case Wish.SplitAt(byte[] key) -> splitAt(key);
+            case Wish.Move move -> move(move.shard(), move.from(), move.to());
+            case Wish.Keep keep -> keep.isKept() ? keep(keep.prefix()) : unkeep(keep.prefix());
+            case Wish.Split _ -> throw new IllegalStateException("the key of the split has not been chosen");
+        };
+    }
+
+    /** Returns the order that chooses the key, if a shard can be split. */
+    Order chooseKey(int shard) {
+        checkBasics(request.wish(), catalogue, picture.nodes());
+        NodeReport.Replica leader = splittable(listed(shard));
+        return new Order.ChooseKey(leader.node(), shard, catalogue.keptPrefixes());
+    }
+
+    /** Checks what needs no reports. Any node can do that, also before all nodes know the messages of shards. */
+    static void checkBasics(Wish wish, Catalogue catalogue, List<String> nodes) {
+        if (!(wish instanceof Wish.Enable(int replicas))) {
+            if (!catalogue.isEnabled()) {
+                throw invalid("the cluster has no shards", "Run 'varve shards enable' first");
+            }
+        } else if (catalogue.isEnabled()) {
+            throw invalid("shards are enabled already", "See them with 'varve shards list'");
+        } else if (replicas != 3 && replicas != 5) {
+            throw invalid("a shard cannot have " + replicas + " replicas", "Choose 3 or 5");
+        } else if (nodes.size() < replicas) {
+            throw invalid(
+                    replicas + " replicas need as many nodes, but the cluster has " + nodes.size(),
+                    "Add nodes with 'varve cluster add'");
+        }
+    }
+
+    // ---- Splits ----
+
+    private List<Catalogue.Change> enable(int replicas) {
+        NodeReport.Replica leader = leader(Descriptor.ROOT);
+        checkReplicas(leader, 0); // The root drops all that the child has, so nothing is rewritten.
+        return List.of(
+                new Catalogue.Replicas(replicas), split(Job.Kind.ENABLE, Descriptor.ROOT, null, leader.memberNodes()));
+    }
+
+    private List<Catalogue.Change> splitAt(byte[] key) {
+        Catalogue.Listed shard = catalogue.listedWith(key);
+        if (shard == null) {
+            requireNoJob(Descriptor.ROOT);
+            throw later("the catalogue does not list the shard of this key yet");
+        } else if (Arrays.equals(key, Descriptor.start(shard.descriptor().range()))) {
+            throw invalid(
+                    "shard " + shard.id() + " begins at \"" + shown(key) + "\" already",
+                    "Choose a key inside a shard; 'varve shards list' shows their ranges");
+        }
+        for (byte[] prefix : catalogue.keptPrefixes()) {
+            if (Catalogue.cuts(key, prefix)) {
+                throw invalid(
+                        "\"" + shown(key) + "\" lies inside the kept prefix \"" + shown(prefix) + "\"",
+                        "Split at the prefix itself or outside it, or run 'varve shards keep --stop' for it");
+            }
+        }
+        return List.of(split(Job.Kind.SPLIT, shard.id(), key, splittable(shard).memberNodes()));
+    }
+
+    /** Returns the leader of a shard that can be split now. */
+    private NodeReport.Replica splittable(Catalogue.Listed shard) {
+        requireNoJob(shard.id());
+        NodeReport.Replica leader = agreeingLeader(shard);
+        // The two shards share their files at first. Each rewrites its part before the old files are freed.
+        checkReplicas(
+                leader, Math.min(leader.report().liveBytes(), leader.report().sizeBytes()) / 2);
+        return leader;
+    }
+
+    /** Checks that each member of a group will link the child soon, and has room for it. */
+    private void checkReplicas(NodeReport.Replica leader, long neededBytes) {
+        int shard = leader.report().shard();
+        for (String member : leader.members()) {
+            String node = MessageIds.node(member);
+            NodeReport report = report(node);
+            int replicas = catalogue.replicasOn(node);
+            if (replicas >= report.splitLimit()) {
+                throw refusal(
+                        Kind.BLOCKED,
+                        "node '" + node + "' has " + replicas + " replicas, and splits stop at " + report.splitLimit(),
+                        "Move replicas to other nodes with 'varve shards move', or give the node more --memory");
+            }
+            requireRoom(node, report, neededBytes, "Free some space there, or move a replica to another node");
+            NodeReport.Replica replica = report.replicas().get(shard);
+            String trouble = replica == null ? "" : replica.report().trouble();
+            if (replica == null
+                    || !picture.runs(shard, member)
+                    || !replica.report().upToDate()
+                    || !trouble.isEmpty()) {
+                throw later("the replica on node '" + node + "' is not up to date"
+                        + (trouble.isEmpty() ? "" : " (" + trouble + ")"));
+            }
+        }
+    }
+
+    private Job split(Job.Kind kind, int shard, byte @Nullable [] key, List<String> nodes) {
+        return job(kind, Job.Step.FLUSH, shard, catalogue.nextShardId(), key, nodes, null, null);
+    }
+
+    // ---- Moves ----
+
+    private List<Catalogue.Change> move(int id, @Nullable String from, @Nullable String to) {
+        Catalogue.Listed shard = listed(id);
+        String source = Picture.memberOn(from, shard.voters());
+        checkEnds(shard, from, to);
+        List<Catalogue.Change> changes = new ArrayList<>();
+        Job running = catalogue.jobOf(id);
+        if (running != null
+                && running.kind() == Job.Kind.REFILL
+                && running.step() == Job.Step.FETCH
+                && Objects.equals(from, running.to())) { // Otherwise a node with a full disk could never be left.
+            changes.add(running.cancelled(picture.nowMicros(), "the replica leaves node '" + from + "'"));
+        } else {
+            requireNoJob(id);
+        }
+        NodeReport.Replica leader = agreeingLeader(shard);
+        if (to != null) {
+            checkTarget(to, id, leader.report().sizeBytes());
+        }
+        List<String> others =
+                shard.voters().stream().filter(member -> !member.equals(source)).toList();
+        int added = to == null ? 0 : 1;
+        if (others.stream().filter(member -> picture.runs(id, member)).count() + added <= (others.size() + added) / 2) {
+            throw later("too few of the other replicas of shard " + id + " run");
+        }
+        changes.add(
+                job(Job.Kind.MOVE, to == null ? Job.Step.SWAP : Job.Step.FETCH, id, 0, null, List.of(), source, to));
+        return changes;
+    }
+
+    private void checkEnds(Catalogue.Listed shard, @Nullable String from, @Nullable String to) {
+        int count = shard.voters().size();
+        List<String> nodes = shard.voters().stream().map(MessageIds::node).toList();
+        String where = "Its replicas are on " + String.join(", ", nodes);
+        if (from == null && to == null) {
+            throw invalid("the move names no node", "Name the node to leave, the node to go to, or both");
+        } else if (from != null && !nodes.contains(from)) {
+            throw invalid("node '" + from + "' has no replica of shard " + shard.id(), where);
+        } else if (to != null && nodes.contains(to)) {
+            throw invalid("node '" + to + "' has a replica of shard " + shard.id() + " already", where);
+        } else if (to != null && !picture.nodes().contains(to)) {
+            throw invalid(
+                    "'" + to + "' is not a node of the cluster",
+                    "Choose one of " + String.join(", ", picture.nodes()) + ", or add it with 'varve cluster add'");
+        } else if (to == null && count <= catalogue.replicas()) {
+            throw invalid(
+                    "shard " + shard.id() + " needs its " + count + " replicas", "Name a node to move this one to");
+        } else if (from == null && count >= catalogue.replicas() + EXTRA_REPLICAS_MAX) {
+            throw invalid(
+                    "shard " + shard.id() + " has " + count + " replicas already, which is the most",
+                    "Name a node to move one from");
+        }
+    }
+
+    private void checkTarget(String to, int shard, long sizeBytes) {
+        NodeReport report = report(to);
+        int replicas = catalogue.replicasOn(to);
+        if (replicas >= report.replicaLimit()) {
+            throw refusal(
+                    Kind.BLOCKED,
+                    "node '" + to + "' has " + replicas + " replicas, and takes at most " + report.replicaLimit(),
+                    "Choose another node, or give this one more --memory");
+        } else if (report.replicas().containsKey(shard)) { // The order to delete it must not meet a member.
+            throw later("node '" + to + "' has not deleted its old replica of shard " + shard + " yet");
+        }
+        requireRoom(to, report, sizeBytes, "Choose another node, or free some space there");
+    }
+
+    /** Counts what the running moves have yet to bring to the node. */
+    private void requireRoom(String node, NodeReport report, long neededBytes, String remedy) {
+        long room = report.roomBytes();
+        for (Job job : catalogue.runningJobs()) {
+            NodeReport.Replica leader = picture.leader(job.shard());
+            if (node.equals(job.to()) && job.step() == Job.Step.FETCH && leader != null) {
+                NodeReport.Replica replica = report.replicas().get(job.shard());
+                long fetched = replica == null ? 0 : replica.report().fetchedBytes();
+                room -= Math.max(0, leader.report().sizeBytes() - fetched);
+            }
+        }
+        if (room <= neededBytes) {
+            throw refusal(
+                    Kind.DISK_FULL,
+                    String.format(
+                            Locale.ROOT,
+                            "node '%s' has room for %,d MiB, but the new replica needs %,d",
+                            node,
+                            Math.max(0, room) >> 20,
+                            (neededBytes >> 20) + 1),
+                    remedy);
+        }
+    }
+
+    // ---- Kept prefixes ----
+
+    private List<Catalogue.Change> keep(byte[] prefix) {
+        if (prefix.length == 0) {
+            throw invalid("the prefix is empty", "Name the first bytes of the keys that must stay together");
+        }
+        for (Catalogue.Listed shard : catalogue.listed()) {
+            requireWhole(prefix, Descriptor.start(shard.descriptor().range()), shard.id());
+        }
+        for (Job job : catalogue.runningJobs()) {
+            byte[] key = job.key();
+            if (key != null) {
+                requireWhole(prefix, key, job.child());
+            }
+        }
+        if (!catalogue.isKept(prefix) && catalogue.keptPrefixes().size() >= KEPT_PREFIXES_MAX) {
+            throw invalid(
+                    "the cluster keeps " + KEPT_PREFIXES_MAX + " prefixes, which is the most",
+                    "Keep a shorter prefix in place of several, and drop these with 'varve shards keep --stop'");
+        }
+        return List.of(new Catalogue.Kept(prefix, true));
+    }
+
+    private static void requireWhole(byte[] prefix, byte[] boundary, int shard) {
+        if (Catalogue.cuts(boundary, prefix)) {
+            throw invalid(
+                    "the prefix \"" + shown(prefix) + "\" is split already: shard " + shard + " begins at \""
+                            + shown(boundary) + "\"",
+                    "Shards are never merged, so keep a longer prefix that lies in one shard");
+        }
+    }
+
+    private List<Catalogue.Change> unkeep(byte[] prefix) {
+        if (!catalogue.isKept(prefix) && !request.repeated()) {
+            throw invalid(
+                    "the prefix \"" + shown(prefix) + "\" is not kept", "'varve shards list' shows the kept prefixes");
+        }
+        return List.of(new Catalogue.Kept(prefix, false));
+    }
+
+    // ---- All requests ----
+
+    private Job job(
+            Job.Kind kind,
+            Job.Step step,
+            int shard,
+            int child,
+            byte @Nullable [] key,
+            List<String> nodes,
+            @Nullable String source,
+            @Nullable String to) {
+        return new Job(
+                catalogue.nextJobNumber(),
+                request.id(),
+                kind,
+                step,
+                shard,
+                child,
+                key,
+                nodes,
+                source,
+                to,
+                request.sender().user(),
+                picture.nowMicros(),
+                0,
+                "");
+    }
+
+    private Catalogue.Listed listed(int id) {
+        Catalogue.Listed shard = catalogue.listed(id);
+        if (shard == null) {
+            requireNoJob(id);
+            throw invalid("there is no shard " + id, "'varve shards list' shows the shards");
+        }
+        return shard;
+    }
+
+    private void requireNoJob(int shard) {
+        Job job = catalogue.jobOf(shard);
+        if (job != null) {
+            throw refusal(
+                    Kind.BLOCKED,
+                    "a shard has one job at a time, and job " + job.number() + " runs: " + job.describe(),
+                    "Wait for its end; 'varve shards list' shows its progress");
+        }
+    }
+
+    private NodeReport.Replica leader(int shard) {
+        NodeReport.Replica leader = picture.leader(shard);
+        if (leader == null) {
+            throw later((shard == Descriptor.ROOT ? "the cluster" : "shard " + shard) + " has no leader");
+        } else if (leader.report().joint()) {
+            throw later("the members of the group are changing");
+        }
+        return leader;
+    }
+
+    private NodeReport.Replica agreeingLeader(Catalogue.Listed shard) {
+        NodeReport.Replica leader = leader(shard.id());
+        if (!JobSteps.listed(leader).equals(shard)) {
+            throw later("the catalogue does not agree with the leader of shard " + shard.id() + " yet");
+        }
+        return leader;
+    }
+
+    private NodeReport report(String node) {
+        NodeReport report = picture.reports().get(node);
+        if (report == null) {
+            throw refusal(Kind.OVERLOADED, "node '" + node + "' does not answer", "Start it, and try again");
+        }
+        return report;
+    }
+
+    private static StoreException later(String cause) {
+        return refusal(Kind.OVERLOADED, cause, "Try again later; 'varve shards list' shows the replicas");
+    }
+
+    static StoreException invalid(String cause, String remedy) {
+        return refusal(Kind.INVALID_ARGUMENT, cause, remedy);
+    }
+
+    private static StoreException refusal(Kind kind, String cause, String remedy) {
+        return new StoreException(kind, cause + "; nothing was changed. " + remedy);
+    }
+}

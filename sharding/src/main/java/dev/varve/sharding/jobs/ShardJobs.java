@@ -1,0 +1,395 @@
+package dev.varve.sharding.jobs;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.GrowingPause;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.CatalogueRows;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.OwnedThread;
+import dev.varve.storage.io.Ticker;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the jobs while one replica of the root leads. In each round it takes a {@link Picture}, decides the waiting
+ * requests, and does the next {@link Action} for each shard.
+ *
+ * <p>One thread makes all changes of the catalogue. It waits for each write before it decides the next one, and a write
+ * commits only in the term in which it was decided. So each decision has seen all earlier ones. The thread starts with
+ * the first request or row, and does not wait for orders. Thread-safe.
+ */
+final class ShardJobs {
+
+    private static final Logger logger = LoggerFactory.getLogger(ShardJobs.class);
+
+    private static final int WAITING_REQUESTS_MAX = 64;
+    private static final long ORDER_MILLIS = 10_000;
+
+    /** The pause after a round. It doubles while nothing changes. */
+    private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(20);
+
+    private static final long PAUSE_NANOS_BUSY = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long PAUSE_NANOS_IDLE = TimeUnit.SECONDS.toNanos(1);
+
+    /** The pause between two attempts of a step. A split that fails has held up the writes of its shard for 2 s. */
+    private static final long RETRY_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(50);
+
+    private static final long RETRY_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
+
+    private static final int WAIT_CHARS_MAX = 2000;
+
+    private final ShardReplica root;
+    private final MapKeeper keeper;
+    private final Survey survey;
+    private final NodeCalls calls;
+    private final Ticker ticker;
+    private final Consumer<Request> rights;
+    private final JobListener listener;
+    private final OwnedThread thread = new OwnedThread("varve-shard-jobs", this::run);
+    private final Map<Long, String> waits = new ConcurrentHashMap<>();
+
+    @GuardedBy("this")
+    private final List<Asked> waiting = new ArrayList<>();
+
+    @GuardedBy("this")
+    private boolean started;
+
+    // The following fields belong to the thread.
+    private final Map<Integer, Work> work = new HashMap<>();
+    private long term;
+    private long pauseNanos;
+
+    private record Asked(Request request, CompletableFuture<byte[]> answer) {}
+
+    /** What this leader remembers of one step of a job, or of the upkeep of a shard. */
+    private final class Work {
+        private final @Nullable Job job;
+        private final GrowingPause attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, RETRY_NANOS_MAX);
+        private @Nullable Sent sent;
+
+        /** The orders of the last attempt, without their contents. Other ones need no pause. */
+        private List<String> lastOrders = List.of();
+
+        private long heardNanos = ticker.nanos();
+        private long advancedNanos = heardNanos;
+        private long fetchedBytes;
+
+        Work(@Nullable Job job) {
+            this.job = job;
+        }
+
+        boolean isFor(@Nullable Job now) {
+            return job == null ? now == null : now != null && now.number() == job.number() && now.step() == job.step();
+        }
+
+        JobSteps.Target watch(Job move, Picture picture) {
+            String to = move.to();
+            if (to == null) {
+                return JobSteps.Target.LIVELY;
+            }
+            long now = ticker.nanos();
+            NodeReport.Replica replica = picture.replica(to, move.shard());
+            heardNanos = picture.answers(to) ? now : heardNanos;
+            if (replica != null && replica.report().fetchedBytes() != fetchedBytes) {
+                fetchedBytes = replica.report().fetchedBytes();
+                advancedNanos = now;
+            }
+            return new JobSteps.Target(Duration.ofNanos(now - heardNanos), Duration.ofNanos(now - advancedNanos));
+        }
+    }
+
+    /** @param failure gets the words for the first failure, or no words */
+    private record Sent(Action.Send action, CompletableFuture<String> failure) {}
+
+    /** @param rights throws unless the sender of a request may administer the cluster */
+    ShardJobs(
+            ShardReplica root,
+            MapKeeper keeper,
+            Survey survey,
+            NodeCalls calls,
+            Ticker ticker,
+            Consumer<Request> rights,
+            JobListener listener) {
+        this.root = root;
+        this.keeper = keeper;
+        this.survey = survey;
+        this.calls = calls;
+        this.ticker = ticker;
+        this.rights = rights;
+        this.listener = listener;
+    }
+
+    /** Starts the thread, unless it runs or has been stopped. */
+    synchronized void start() {
+        if (!started && !thread.isStopping()) {
+            started = true;
+            thread.start();
+        }
+    }
+
+    /** Lets the thread end. It uses nothing that must stay open. */
+    synchronized void stop() {
+        thread.stop();
+    }
+
+    /** Returns what each running job waits for. */
+    Map<Long, String> waits() {
+        return Map.copyOf(waits);
+    }
+
+    /** Takes a request. The answer has its job, or no bytes if it needs none. */
+    CompletableFuture<byte[]> request(Request request) {
+        Asked asked = new Asked(request, new CompletableFuture<>());
+        enqueue(asked);
+        return asked.answer;
+    }
+
+    private void enqueue(Asked asked) {
+        StoreException refusal = null;
+        synchronized (this) {
+            if (thread.isStopping() || root.leadingTerm() == 0) {
+                refusal = notLeading();
+            } else if (waiting.size() >= WAITING_REQUESTS_MAX) {
+                refusal = new StoreException(
+                        Kind.OVERLOADED, "too many requests for shards wait; nothing was changed. Try again later");
+            } else {
+                waiting.add(asked);
+                start();
+                thread.wake();
+            }
+        }
+        if (refusal != null) {
+            asked.answer.completeExceptionally(refusal);
+        }
+    }
+
+    private synchronized List<Asked> takeWaiting() {
+        List<Asked> taken = List.copyOf(waiting);
+        waiting.clear();
+        return taken;
+    }
+
+    private static StoreException notLeading() {
+        return new StoreException(Kind.NO_LEADER, "the node does not lead its cluster; nothing was changed");
+    }
+
+    // ---- The thread ----
+
+    private void run() {
+        while (!thread.isStopping()) {
+            List<Asked> requests = takeWaiting(); // First, so that the picture is newer than they are.
+            try {
+                round(requests);
+            } catch (RuntimeException e) {
+                StoreException failure = NodeCalls.reason(e);
+                logger.debug("a round of the jobs of shards has failed", failure);
+                requests.forEach(asked -> asked.answer.completeExceptionally(failure));
+                pauseNanos = Math.max(pauseNanos, PAUSE_NANOS_MIN);
+            }
+            thread.await(pauseNanos);
+            long longest = keeper.catalogue().runningJobs().isEmpty() ? PAUSE_NANOS_IDLE : PAUSE_NANOS_BUSY;
+            pauseNanos = Math.clamp(2 * pauseNanos, PAUSE_NANOS_MIN, longest);
+        }
+        takeWaiting().forEach(asked -> asked.answer.completeExceptionally(notLeading()));
+    }
+
+    private void round(List<Asked> requests) {
+        long leading = root.leadingTerm();
+        if (leading != term) {
+            term = leading;
+            work.clear();
+            waits.clear();
+        }
+        if (term == 0) {
+            requests.forEach(asked -> asked.answer.completeExceptionally(notLeading()));
+        } else if (keeper.isUnreadable()) {
+            throw new StoreException(
+                    Kind.IO,
+                    "the leader cannot read the catalogue of shards; nothing was changed. Let another node lead, with"
+                            + " 'varve cluster transfer'");
+        } else if (!requests.isEmpty() || keeper.catalogue().isEnabled()) {
+            Picture picture = survey.take().join();
+            requests.forEach(asked -> decide(asked, picture));
+            keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
+            for (int shard : keeper.catalogue().shards()) {
+                if (keeper.catalogue().jobOf(shard) == null) {
+                    advance(shard, picture);
+                }
+            }
+        }
+    }
+
+    // ---- Requests ----
+
+    private void decide(Asked asked, Picture picture) {
+        Request request = asked.request;
+        Catalogue catalogue = keeper.catalogue();
+        try {
+            rights.accept(request);
+            Job earlier = catalogue.jobs().stream()
+                    .filter(job -> job.request() == request.id())
+                    .findFirst()
+                    .orElse(null);
+            RequestCheck check = new RequestCheck(request, catalogue, picture);
+            if (earlier != null) {
+                asked.answer.complete(answer(earlier));
+            } else if (request.wish() instanceof Request.Wish.Split(int shard)) {
+                chooseKey(asked, check.chooseKey(shard));
+            } else {
+                List<Catalogue.Change> changes = check.changes();
+                write(changes);
+                asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : NodeCalls.NOTHING);
+            }
+        } catch (StoreException e) {
+            asked.answer.completeExceptionally(e);
+        }
+    }
+
+    /** The request then waits again, as a split at that key, and is checked again. */
+    private void chooseKey(Asked asked, Order order) {
+        Request request = asked.request;
+        CompletableFuture<byte[]> answer = new CompletableFuture<>();
+        var _ = send(order).whenComplete((key, failure) -> {
+            if (failure == null) {
+                Request.Wish wish = new Request.Wish.SplitAt(key);
+                enqueue(new Asked(new Request(request.id(), request.repeated(), request.sender(), wish), answer));
+                return;
+            }
+            StoreException reason = NodeCalls.reason(failure);
+            answer.completeExceptionally(
+                    reason.outcomeUnknown()
+                            ? new StoreException(Kind.NO_LEADER, "no key was chosen: " + reason.getMessage(), reason)
+                            : reason);
+        });
+        var _ = answer.whenComplete((job, failure) -> {
+            var _ = failure == null ? asked.answer.complete(job) : asked.answer.completeExceptionally(failure);
+        });
+    }
+
+    private static byte[] answer(Job job) {
+        return CatalogueRows.write(new BodyWriter(128), job).bytes();
+    }
+
+    // ---- Actions ----
+
+    /** A shard has one action in flight. So a job does not overtake the upkeep before it, or its own last step. */
+    private void advance(int shard, Picture picture) {
+        Catalogue catalogue = keeper.catalogue();
+        Job job = catalogue.jobOf(shard);
+        Work last = work.get(shard);
+        Sent sent = last == null ? null : last.sent;
+        if (sent != null && !sent.failure.isDone()) {
+            return;
+        }
+        Work now = last != null && last.isFor(job) ? last : new Work(job);
+        work.put(shard, now);
+        if (now.sent != null) {
+            ended(now, now.sent);
+            return;
+        }
+        Action action = job == null
+                ? Upkeep.next(shard, catalogue, picture)
+                : JobSteps.next(job, catalogue, picture, now.watch(job, picture));
+        if (action == null) {
+            work.remove(shard);
+        } else if (!(action instanceof Action.Send send) || isDue(now, send)) {
+            perform(now, action);
+        }
+    }
+
+    private static boolean isDue(Work work, Action.Send send) {
+        List<String> orders = send.orders().stream()
+                .map(order -> order.getClass().getSimpleName() + " " + order.node())
+                .toList();
+        if (!orders.equals(work.lastOrders)) {
+            work.lastOrders = orders;
+            work.attempts.reset();
+        }
+        return work.attempts.tryBegin();
+    }
+
+    private void ended(Work work, Sent sent) {
+        work.sent = null;
+        String failure = sent.failure.join();
+        if (failure.isEmpty() || sent.action.mayFail()) {
+            perform(work, sent.action.then());
+        } else {
+            logger.debug("an order for a shard has failed, and is sent again: {}", failure);
+            perform(work, new Action.Wait(failure));
+        }
+    }
+
+    private void perform(Work work, Action action) {
+        switch (action) {
+            case Action.Wait(String why) -> {
+                if (work.job != null) {
+                    waits.put(work.job.number(), why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX)));
+                }
+            }
+            case Action.Write(List<Catalogue.Change> changes) -> write(changes);
+            case Action.Send send -> {
+                CompletableFuture<String> failure = CompletableFuture.allOf(
+                                send.orders().stream().map(this::send).toArray(CompletableFuture<?>[]::new))
+                        .handle((_, cause) ->
+                                cause == null ? "" : NodeCalls.reason(cause).getMessage());
+                work.sent = new Sent(send, failure);
+                var _ = failure.thenRun(thread::wake);
+            }
+        }
+    }
+
+    private CompletableFuture<byte[]> send(Order order) {
+        return calls.call(order.node(), MessageIds.SHARD_ORDER, order.encode(), ORDER_MILLIS);
+    }
+
+    /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */
+    private void write(List<Catalogue.Change> changes) {
+        List<Catalogue.Change> rows = keeper.catalogue().forgettingOldJobs(changes);
+        try {
+            var _ = NodeCalls.ended(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done))
+                    .join();
+        } catch (CompletionException e) {
+            throw NodeCalls.reason(e);
+        }
+        pauseNanos = 0;
+        for (Catalogue.Change change : changes) {
+            if (change instanceof Job job) {
+                written(job);
+            }
+        }
+        if (keeper.isUnreadable()) { // No further decision may rest on the old catalogue.
+            term = 0;
+        }
+    }
+
+    private void written(Job job) {
+        waits.remove(job.number());
+        logger.info(
+                "job {} ({}): {}{}",
+                job.number(),
+                job.describe(),
+                job.step().name().toLowerCase(Locale.ROOT),
+                job.note().isEmpty() ? "" : ", because " + job.note());
+        if (!job.isRunning()) {
+            listener.ended(job);
+        }
+    }
+}

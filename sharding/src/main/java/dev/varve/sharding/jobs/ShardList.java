@@ -1,0 +1,174 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.ReplicaReport;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.storage.KeyRange;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shards of a cluster, by the catalogue of one node and the reports of all.
+ *
+ * @param replicas the number of replicas that each shard should have; 0 if the cluster has no shards
+ * @param shards in the order of their keys. The child of a split appears once it has a leader
+ * @param jobs the running jobs and the last ones that have ended, by ascending numbers
+ */
+public record ShardList(
+        int replicas, List<Shard> shards, List<byte[]> keptPrefixes, List<Progress> jobs, List<Node> nodes) {
+
+    /** The list of a single server, and of a cluster without shards. */
+    public static final ShardList EMPTY = new ShardList(0, List.of(), List.of(), List.of(), List.of());
+
+    /**
+     * One shard. Its sizes are those of the leader, or else of the largest replica.
+     *
+     * @param leader the node that leads, or null
+     * @param sizeBytes the size of its files. After a split, parent and child share some of them
+     * @param liveBytes the part of these that is still needed, before compression
+     */
+    public record Shard(
+            int id, KeyRange range, @Nullable String leader, long sizeBytes, long liveBytes, List<Replica> replicas) {}
+
+    /**
+     * One replica.
+     *
+     * @param lag the number of committed entries that it has not applied; -1 if that is unknown
+     * @param trouble what keeps it from taking its full part, or empty
+     */
+    public record Replica(String node, State state, long sizeBytes, long lag, String trouble) {}
+
+    /** The state of a replica. */
+    public enum State {
+        LEADER,
+        FOLLOWER,
+        /** It is a member, but lacks entries or knows no leader. */
+        BEHIND,
+        OPENING,
+        /** It fetches a checkpoint. */
+        FETCHING,
+        /** It is about to become a member. */
+        JOINING,
+        /** It is no member any more, and is about to be deleted. */
+        LEAVING,
+        /** Its node answers, but does not have it. */
+        MISSING,
+        FAILED,
+        /** Its node does not answer. */
+        SILENT
+    }
+
+    /**
+     * A job.
+     *
+     * @param doneBytes how much the target of a running move has fetched
+     * @param totalBytes how much it must fetch; 0 for other jobs, since a split copies nothing
+     * @param waiting why the job does not advance now, or empty
+     */
+    public record Progress(Job job, long doneBytes, long totalBytes, String waiting) {}
+
+    /**
+     * One node. Its limit and its room are 0 unless it answers.
+     *
+     * @param replicas the number of its replicas of shards, with those that jobs are adding
+     * @param roomBytes the disk space for another replica
+     */
+    public record Node(String name, boolean answers, int replicas, int replicaLimit, long roomBytes) {}
+
+    static ShardList of(Catalogue catalogue, Picture picture) {
+        return new ShardList(
+                catalogue.replicas(),
+                catalogue.listed().stream()
+                        .map(row -> shard(row, catalogue, picture))
+                        .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range), Arrays::compareUnsigned))
+                        .toList(),
+                catalogue.keptPrefixes(),
+                catalogue.jobs().stream().map(job -> progress(job, picture)).toList(),
+                picture.nodes().stream()
+                        .map(node -> node(node, catalogue, picture))
+                        .toList());
+    }
+
+    private static Shard shard(Catalogue.Listed row, Catalogue catalogue, Picture picture) {
+        NodeReport.Replica leader = picture.leader(row.id());
+        List<NodeReport.Replica> present = picture.replicas(row.id());
+        List<String> wanted = catalogue.nodes(row.id());
+        Set<String> nodes = new TreeSet<>(wanted);
+        present.forEach(replica -> nodes.add(replica.node()));
+        ReplicaReport sizes = leader != null
+                ? leader.report()
+                : present.stream()
+                        .map(NodeReport.Replica::report)
+                        .max(Comparator.comparingLong(ReplicaReport::sizeBytes))
+                        .orElse(null);
+        return new Shard(
+                row.id(),
+                row.descriptor().range(),
+                leader == null ? null : leader.node(),
+                sizes == null ? 0 : sizes.sizeBytes(),
+                sizes == null ? 0 : sizes.liveBytes(),
+                nodes.stream()
+                        .map(node -> replica(node, row, wanted.contains(node), leader, picture))
+                        .toList());
+    }
+
+    private static Replica replica(
+            String node, Catalogue.Listed row, boolean isWanted, NodeReport.@Nullable Replica leader, Picture picture) {
+        List<String> members = leader == null ? row.voters() : leader.members();
+        NodeReport.Replica replica = picture.replica(node, row.id());
+        if (replica == null) {
+            State absent = Picture.memberOn(node, members) == null ? State.JOINING : State.MISSING;
+            return new Replica(node, picture.answers(node) ? absent : State.SILENT, 0, -1, "");
+        }
+        ReplicaReport report = replica.report();
+        State state = switch (report.state()) {
+            case OPENING -> State.OPENING;
+            case EMPTY, FETCHING -> State.FETCHING;
+            case FAILED -> State.FAILED;
+            case RUNNING -> {
+                if (!members.contains(replica.member())) {
+                    yield isWanted && !row.voters().contains(replica.member()) ? State.JOINING : State.LEAVING;
+                }
+                yield replica.equals(leader) ? State.LEADER : report.upToDate() ? State.FOLLOWER : State.BEHIND;
+            }
+        };
+        long lag = leader == null || !replica.runs()
+                ? -1
+                : Math.max(0, leader.report().commitIndex() - report.appliedIndex());
+        return new Replica(node, state, report.sizeBytes(), lag, report.trouble());
+    }
+
+    private static Progress progress(Job job, Picture picture) {
+        if (!job.isRunning()) {
+            return new Progress(job, 0, 0, "");
+        }
+        NodeReport.Replica runner = picture.leader(Descriptor.ROOT);
+        String waiting = runner == null
+                ? "the root has no leader"
+                : Objects.requireNonNull(picture.reports().get(runner.node()))
+                        .waits()
+                        .getOrDefault(job.number(), "");
+        String to = job.to();
+        NodeReport.Replica target = to == null ? null : picture.replica(to, job.shard());
+        NodeReport.Replica leader = to == null ? null : picture.leader(job.shard());
+        if (target != null && target.report().fetchTotalBytes() > 0) {
+            return new Progress(
+                    job, target.report().fetchedBytes(), target.report().fetchTotalBytes(), waiting);
+        }
+        long totalBytes = leader == null ? 0 : leader.report().sizeBytes();
+        return new Progress(job, target != null && target.runs() ? totalBytes : 0, totalBytes, waiting);
+    }
+
+    private static Node node(String name, Catalogue catalogue, Picture picture) {
+        NodeReport report = picture.reports().get(name);
+        return report == null
+                ? new Node(name, false, catalogue.replicasOn(name), 0, 0)
+                : new Node(name, true, catalogue.replicasOn(name), report.replicaLimit(), report.roomBytes());
+    }
+}

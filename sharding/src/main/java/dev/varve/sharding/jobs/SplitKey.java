@@ -1,0 +1,113 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.engine.KeySample;
+import dev.varve.storage.engine.StateMachine;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses where to split a shard, from a sample of its keys. It takes the shortest key in the middle third of the data,
+ * or else the key nearest to the middle, and none inside a kept prefix. A short key tends to lie between two
+ * applications or folders, whose keys seldom meet in one command. Not thread-safe.
+ */
+final class SplitKey implements KeySample.Visitor {
+
+    /** The most keys that are kept in memory, and about the number of blocks that the sample reads. */
+    private static final int POINTS_MAX = 1024;
+
+    private static final int ENTRIES_PER_READ = 4096;
+
+    private final KeySample.Gap gap;
+    private List<Point> points = new ArrayList<>();
+
+    /** Two points are at least so many bytes apart, except for the last one. */
+    private long spacingBytes;
+
+    private long totalBytes;
+
+    /** A key, with the size of all keys below it. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Point(byte[] key, long bytesBelow) {}
+
+    SplitKey(long expectedBytes) {
+        this.gap = new KeySample.Gap(Integer.MAX_VALUE, expectedBytes / POINTS_MAX, null);
+    }
+
+    /** Returns the first key of the child, or null if no key would leave data on both sides. Waits for the disk. */
+    static byte @Nullable [] choose(StateMachine state, KeyRange range, List<byte[]> keptPrefixes) throws IOException {
+        SplitKey visitor = new SplitKey(state.sizes().space().liveBytes());
+        KeySample sample = state.sample(Descriptor.start(range), range.end(), 0, visitor);
+        boolean more = true;
+        while (more) {
+            more = sample.read(ENTRIES_PER_READ);
+        }
+        return visitor.choose(keptPrefixes);
+    }
+
+    @Override
+    public KeySample.Gap gap() {
+        return gap;
+    }
+
+    @Override
+    public void row(byte[] key, long bytes, int weight) {
+        key(key, bytes, weight);
+    }
+
+    @Override
+    public void key(byte[] key, long bytes, int weight) {
+        int count = points.size();
+        if (count == 0 || !Arrays.equals(points.getLast().key, key)) {
+            if (count > 1 && points.getLast().bytesBelow - points.get(count - 2).bytesBelow < spacingBytes) {
+                points.removeLast();
+            }
+            points.add(new Point(key, totalBytes));
+        }
+        totalBytes += bytes * weight;
+        if (points.size() > POINTS_MAX) {
+            thin();
+        }
+    }
+
+    /** Keeps at most half of the points, and the first and the last one. */
+    private void thin() {
+        spacingBytes = 2 * totalBytes / POINTS_MAX + 1;
+        List<Point> fewer = new ArrayList<>(List.of(points.getFirst()));
+        for (Point point : points.subList(1, points.size() - 1)) {
+            if (point.bytesBelow - fewer.getLast().bytesBelow >= spacingBytes) {
+                fewer.add(point);
+            }
+        }
+        fewer.add(points.getLast());
+        points = fewer;
+    }
+
+    /** Of two neighbours that no kept prefix joins, the shortest key between them lies outside all kept prefixes. */
+    byte @Nullable [] choose(List<byte[]> keptPrefixes) {
+        List<Point> boundaries = new ArrayList<>();
+        for (int i = 1; i < points.size(); i++) {
+            Point above = points.get(i);
+            byte[] key = Arrays.copyOf(above.key, Arrays.mismatch(points.get(i - 1).key, above.key) + 1);
+            if (keptPrefixes.stream().noneMatch(prefix -> Catalogue.cuts(key, prefix))) {
+                boundaries.add(new Point(key, above.bytesBelow));
+            }
+        }
+        return boundaries.stream()
+                .min(Comparator.<Point>comparingInt(
+                                point -> 6 * offCentreBytes(point) <= totalBytes ? point.key.length : Integer.MAX_VALUE)
+                        .thenComparingLong(this::offCentreBytes))
+                .map(Point::key)
+                .orElse(null);
+    }
+
+    private long offCentreBytes(Point point) {
+        return Math.abs(point.bytesBelow - totalBytes / 2);
+    }
+}

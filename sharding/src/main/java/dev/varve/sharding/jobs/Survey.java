@@ -1,0 +1,125 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaReport;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.NodeResources;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** Makes the report of this node, and collects those of all nodes into a {@link Picture}. Thread-safe. */
+final class Survey {
+
+    private static final long ANSWER_MILLIS = 2000;
+
+    /** A node that missed the last question gets only so long, since it would delay every step of every job. */
+    private static final long SILENT_MILLIS = 100;
+
+    /** The log of a new replica needs so many segments. */
+    private static final int LOG_SEGMENTS = 2;
+
+    private final ShardHost host;
+    private final NodeCalls calls;
+    private final Supplier<Map<Long, String>> waits;
+    private final Set<String> silent = ConcurrentHashMap.newKeySet();
+
+    /** @param waits returns what the jobs wait for, if this node runs them */
+    Survey(ShardHost host, NodeCalls calls, Supplier<Map<Long, String>> waits) {
+        this.host = host;
+        this.calls = calls;
+        this.waits = waits;
+        calls.handle(MessageIds.SHARD_REPORT, question -> CompletableFuture.completedFuture(own().encode()));
+    }
+
+    /** Asks all nodes. May wait for the disk, but not for them. */
+    CompletableFuture<Picture> take() {
+        long nowMicros = root(host).timeMicros();
+        NodeReport own = own();
+        List<String> nodes =
+                Objects.requireNonNull(own.replicas().get(Descriptor.ROOT)).memberNodes();
+        Map<String, NodeReport> reports = new ConcurrentHashMap<>(Map.of(host.node(), own));
+        silent.retainAll(nodes);
+        CompletableFuture<?>[] answers = nodes.stream()
+                .filter(node -> !node.equals(host.node()))
+                .map(node -> ask(node, reports))
+                .toArray(CompletableFuture<?>[]::new);
+        return CompletableFuture.allOf(answers).thenApply(_ -> new Picture(nodes, Map.copyOf(reports), nowMicros));
+    }
+
+    private CompletableFuture<Boolean> ask(String node, Map<String, NodeReport> reports) {
+        long patienceMillis = silent.contains(node) ? SILENT_MILLIS : ANSWER_MILLIS;
+        return calls.call(node, MessageIds.SHARD_REPORT, NodeCalls.NOTHING, ANSWER_MILLIS)
+                .thenAccept(body -> reports.put(node, NodeReport.decode(node, body)))
+                .handle((_, failure) -> failure == null ? silent.remove(node) : silent.add(node))
+                .copy() // A late answer still ends the silence.
+                .completeOnTimeout(false, patienceMillis, TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns the replica of the root, or throws. */
+    static ShardReplica root(ShardHost host) {
+        ShardReplica root = host.replica(Descriptor.ROOT);
+        if (root == null) {
+            throw starting(host);
+        }
+        return root;
+    }
+
+    private static StoreException starting(ShardHost host) {
+        return new StoreException(StoreException.Kind.NO_LEADER, "node '" + host.node() + "' is starting or stopping");
+    }
+
+    /** Reads the parents before it lists the children. So the child of a split that is passed is in the report. */
+    NodeReport own() {
+        ShardReplica root = root(host);
+        List<ShardReplica> open = new ArrayList<>(host.replicas());
+        open.add(root);
+        Map<Integer, Descriptor> descriptors = new HashMap<>();
+        Set<Integer> halted = new HashSet<>();
+        for (ShardReplica replica : open) {
+            if (replica.shardView().trouble() == null) {
+                Descriptor descriptor = replica.shardView().descriptor();
+                if (descriptor.id() == replica.shard()) { // An empty replica has none of its own.
+                    descriptors.put(replica.shard(), descriptor);
+                }
+            }
+            if (replica.store().state().pendingSplit() != null) {
+                halted.add(replica.shard());
+            }
+        }
+        List<ReplicaReport> reports = new ArrayList<>(host.reports());
+        ReplicaReport ofRoot = host.report(Descriptor.ROOT);
+        if (ofRoot == null || ofRoot.state() == ReplicaReport.State.OPENING) {
+            throw starting(host);
+        }
+        reports.add(ofRoot);
+        Map<Integer, NodeReport.Replica> replicas = new TreeMap<>();
+        for (ReplicaReport report : reports) {
+            int shard = report.shard();
+            ShardReplica replica = host.replica(shard);
+            boolean leads = replica != null && report.term() != 0 && replica.leadingTerm() == report.term();
+            replicas.put(
+                    shard,
+                    new NodeReport.Replica(host.node(), report, descriptors.get(shard), leads, halted.contains(shard)));
+        }
+        Store store = root.store();
+        NodeResources resources = store.state().resources();
+        long roomBytes =
+                ofRoot.usableBytes() - (long) LOG_SEGMENTS * store.options().segmentBytes();
+        return new NodeReport(
+                resources.replicaLimit(), resources.splitLimit(), Math.max(0, roomBytes), replicas, waits.get());
+    }
+}

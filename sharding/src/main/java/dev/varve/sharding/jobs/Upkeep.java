@@ -1,0 +1,110 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaReport;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides what a shard without a job needs, as a pure function of the catalogue and the reports. It corrects the
+ * catalogue, refills missing replicas, and deletes those that have left their group.
+ */
+final class Upkeep {
+
+    /** A node that has lost its disk fetches so many replicas at a time. */
+    static final int REFILLS_MAX = 2;
+
+    private Upkeep() {}
+
+    /** Returns null if there is nothing to do. */
+    static @Nullable Action next(int shard, Catalogue catalogue, Picture picture) {
+        NodeReport.Replica leader = picture.leader(shard);
+        if (leader == null || leader.report().joint() || catalogue.jobOf(shard) != null) {
+            return null;
+        }
+        List<String> voters = leader.voters();
+        Order confirmation = new Order.SetVoters(leader.node(), shard, voters, voters);
+        Catalogue.Listed reported = JobSteps.listed(leader);
+        Catalogue.Listed row = catalogue.listed(shard);
+        if (row != null && row.descriptor().version() > reported.descriptor().version()) {
+            return null; // The report is older than the last split.
+        } else if (!reported.equals(row)) {
+            return new Action.Send(confirmation, new Action.Write(reported));
+        }
+        List<Order> deletes = picture.replicas(shard).stream()
+                .filter(replica -> Picture.memberOn(replica.node(), voters) == null)
+                .<Order>map(replica -> new Order.Delete(replica.node(), shard, replica.member()))
+                .toList();
+        for (String voter : voters) {
+            String node = MessageIds.node(voter);
+            if (isMissing(voter, reported.descriptor(), catalogue, picture) && refills(node, catalogue) < REFILLS_MAX) {
+                return new Action.Write(refill(shard, voter, catalogue, picture));
+            }
+        }
+        return deletes.isEmpty()
+                ? null
+                : new Action.Send(
+                        confirmation, new Action.Send(deletes, new Action.Wait("its old replicas are deleted"), false));
+    }
+
+    private static boolean isMissing(String voter, Descriptor shard, Catalogue catalogue, Picture picture) {
+        String node = MessageIds.node(voter);
+        NodeReport.Replica replica = picture.replica(node, shard.id());
+        if (replica == null) {
+            return picture.answers(node) && !mayStillLink(node, shard, catalogue, picture);
+        }
+        // A rebuilt replica is another member. One that has never opened does not know its member.
+        return !replica.member().isEmpty()
+                && !replica.member().equals(voter)
+                && replica.report().state() != ReplicaReport.State.FAILED;
+    }
+
+    /** Returns whether a node has an ancestor of a shard that has yet to apply a split, or to link its child. */
+    private static boolean mayStillLink(String node, Descriptor shard, Catalogue catalogue, Picture picture) {
+        for (int id = shard.parent(); id != Descriptor.NO_PARENT; id = parentOf(id, catalogue)) {
+            NodeReport.Replica ancestor = picture.replica(node, id);
+            if (ancestor == null || ancestor.report().state() == ReplicaReport.State.FAILED) {
+                continue;
+            }
+            Descriptor known = ancestor.descriptor();
+            if (known == null
+                    ? ancestor.report().state() == ReplicaReport.State.OPENING
+                    : ancestor.halted() || known.has(Descriptor.start(shard.range()))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static int parentOf(int shard, Catalogue catalogue) {
+        Catalogue.Listed row = catalogue.listed(shard);
+        return row == null ? Descriptor.NO_PARENT : row.descriptor().parent();
+    }
+
+    private static long refills(String node, Catalogue catalogue) {
+        return catalogue.runningJobs().stream()
+                .filter(job -> job.kind() == Job.Kind.REFILL && node.equals(job.to()))
+                .count();
+    }
+
+    private static Job refill(int shard, String voter, Catalogue catalogue, Picture picture) {
+        return new Job(
+                catalogue.nextJobNumber(),
+                0,
+                Job.Kind.REFILL,
+                Job.Step.FETCH,
+                shard,
+                0,
+                null,
+                List.of(),
+                voter,
+                MessageIds.node(voter),
+                "",
+                picture.nowMicros(),
+                0,
+                "");
+    }
+}
