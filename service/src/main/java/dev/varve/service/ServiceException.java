@@ -77,6 +77,9 @@ public final class ServiceException extends RuntimeException {
         HOLD_ENDED,
         /** A hold has no file of this name. */
         FILE_NOT_HELD,
+
+        /** A cluster with shards cannot be backed up. */
+        SHARDED,
         /** What is read is damaged, here and on the replicas that answered. */
         CORRUPTION,
         /** The read failed for another reason. */

@@ -80,10 +80,11 @@ public final class Restore {
         return users;
     }
 
-    /** Deletes the old cluster's nodes and addresses, so that the new node never calls them. */
+    /** Deletes the old cluster's nodes, addresses and jobs, so that the new node never calls or continues them. */
     private static void deleteRows(StoreRestore store, boolean dropUsers) throws IOException {
         FrameEncoder frames = new FrameEncoder(0);
-        for (SystemTable table : List.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.USERS)) {
+        for (SystemTable table :
+                List.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.CATALOGUE, SystemTable.USERS)) {
             if ((table != SystemTable.USERS || dropUsers) && !table.isEmpty(store.state())) {
                 table.deleteBefore(table.end(), frames);
             }

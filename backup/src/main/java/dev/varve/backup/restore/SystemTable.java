@@ -14,12 +14,21 @@ enum SystemTable {
     NODES(2),
     USERS(UserRows.KIND),
     DEADLINES(4),
-    ADDRESSES(7);
+    ADDRESSES(7),
+
+    /** The catalogue of shards and its jobs. A moment just before shards were enabled has the job that does so. */
+    CATALOGUE(12, 15);
 
     private final byte kind;
+    private final byte lastKind;
 
     SystemTable(int kind) {
+        this(kind, kind);
+    }
+
+    SystemTable(int kind, int lastKind) {
         this.kind = (byte) kind;
+        this.lastKind = (byte) lastKind;
     }
 
     byte[] start() {
@@ -27,7 +36,7 @@ enum SystemTable {
     }
 
     byte[] end() {
-        return new byte[] {(byte) (kind + 1)};
+        return new byte[] {(byte) (lastKind + 1)};
     }
 
     /** Opens the keys of the rows that are visible now. */

@@ -33,6 +33,9 @@ public final class StoppedStoreSource implements BackupSource {
 
     private static final StoreOptions OPTIONS = StoreOptions.defaults().withCacheBytes(4 << 20);
 
+    private static final String SHARDED = "it belongs to a cluster with shards, and has only a part of the keys. This"
+            + " version cannot back up shards. Start the cluster, and copy its keys with 'varve export'";
+
     private final Environment environment;
     private final Path directory;
     private final Path scratch;
@@ -49,7 +52,7 @@ public final class StoppedStoreSource implements BackupSource {
      * Locks a store until the source is closed, so that no server opens it meanwhile.
      *
      * @param scratch a directory for temporary files: the end of the log and a few tables, some 200 MiB
-     * @throws BackupException if the directory has no store, or the store is open
+     * @throws BackupException if the directory has no store, has shards, or the store is open
      */
     public static StoppedStoreSource open(Environment environment, Path data, Path scratch) throws IOException {
         Path directory = data.toAbsolutePath().normalize();
@@ -58,6 +61,9 @@ public final class StoppedStoreSource implements BackupSource {
             throw new BackupException("The directory " + directory + " does not exist.");
         }
         manifest(files, directory);
+        if (files.exists(directory.resolve(FileName.SHARDS))) {
+            throw new BackupException("The store in " + directory + " cannot be backed up: " + SHARDED + ".");
+        }
         try {
             return new StoppedStoreSource(
                     environment, directory, scratch, files.lockToRead(directory.resolve(FileName.LOCK)));
@@ -126,6 +132,7 @@ public final class StoppedStoreSource implements BackupSource {
     /** Applies the entries after the checkpoint of a member. A single store has replayed its log already. */
     private static void applyLog(StateMachine state) throws IOException {
         Log log = state.log();
+        requireAllKeys(state);
         for (long index = state.appliedIndex() + 1; index <= log.lastIndex(); index++) {
             LogEntry entry = log.entry(index);
             if (entry == null) {
@@ -133,6 +140,13 @@ public final class StoppedStoreSource implements BackupSource {
             }
             state.apply(entry, log.position(index));
             state.publish();
+            requireAllKeys(state);
+        }
+    }
+
+    private static void requireAllKeys(StateMachine state) throws IOException {
+        if (state.isSharded()) {
+            throw new IOException(SHARDED);
         }
     }
 

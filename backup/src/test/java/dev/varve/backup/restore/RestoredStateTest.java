@@ -85,6 +85,21 @@ class RestoredStateTest {
     }
 
     @Test
+    void aJobThatWasAboutToEnableShardsIsNotRestored() throws IOException {
+        source.start();
+        source.put("a", "");
+        for (byte kind = 12; kind <= 16; kind++) {
+            source.putRow(new byte[] {kind, 1}, NOTHING);
+        }
+        source.archive();
+
+        try (Restored restored = source.restore(Moment.LATEST)) {
+            assertThat(restored.rows()).containsExactly(new byte[] {16, 1});
+            assertThat(restored.keys()).containsExactly("a");
+        }
+    }
+
+    @Test
     void theLevelIsThatOfTheMoment() throws IOException {
         source.start();
         long before = source.put("a", "");

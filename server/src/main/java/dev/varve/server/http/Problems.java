@@ -13,6 +13,8 @@ final class Problems {
             "See the current state in /v1/cluster. It is safe to request the change again.";
     private static final String SEE_USERS =
             "See the current state in /v1/users. It is safe to request the change again.";
+    private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
+    private static final String NOTHING_CHANGED = "Nothing was changed.";
     private static final String SEE_LOG = "See the log of the server.";
 
     private static final Problem UNAUTHENTICATED = new Problem(
@@ -54,6 +56,26 @@ final class Problems {
         return failure.kind() == ServiceException.Kind.OUTCOME_UNKNOWN
                 ? new Problem(ErrorCode.OUTCOME_UNKNOWN, sentence(failure), SEE_MEMBERS)
                 : of(failure);
+    }
+
+    /** The deadline passed while the shards were being changed. */
+    static Problem shardChangeUnknown() {
+        return new Problem(
+                ErrorCode.OUTCOME_UNKNOWN,
+                "The deadline of the request passed before the change was confirmed.",
+                SEE_SHARDS);
+    }
+
+    /** The failure of a change of the shards. Its message has the remedy, and the usual ones concern keys. */
+    static Problem ofShardChange(ServiceException failure) {
+        return switch (failure.kind()) {
+            case OUTCOME_UNKNOWN -> new Problem(ErrorCode.OUTCOME_UNKNOWN, sentence(failure), SEE_SHARDS);
+            case INVALID_ARGUMENT, BLOCKED, UNSUPPORTED_VERSION ->
+                new Problem(ErrorCode.INVALID_ARGUMENT, sentence(failure), NOTHING_CHANGED);
+            case DISK_FULL -> new Problem(ErrorCode.DISK_FULL, sentence(failure), NOTHING_CHANGED);
+            case OVERLOADED -> new Problem(ErrorCode.OVERLOADED, sentence(failure), TRY_AGAIN);
+            default -> of(failure);
+        };
     }
 
     /** The deadline passed while a user was being changed. */
@@ -210,6 +232,12 @@ final class Problems {
             case FILE_NOT_HELD ->
                 new Problem(
                         ErrorCode.FILE_NOT_HELD, sentence(failure), "Use a name from the answer that gave the hold.");
+            case SHARDED ->
+                new Problem(
+                        ErrorCode.INVALID_ARGUMENT,
+                        sentence(failure),
+                        "Earlier backups stay restorable. Copy the keys with 'varve export'; see \"Backups end\" in"
+                                + " docs/operations/shards.md.");
             case CORRUPTION ->
                 new Problem(
                         ErrorCode.CORRUPTION,

@@ -24,6 +24,7 @@ final class ArchiveLog {
         long aheadMicros = state.log().clock().micros() - state.environment().wallMicros();
         try {
             DurableEntries entries = state.durableEntries();
+            Failures.requireUnsharded(state);
             long index = Math.min(from, entries.lastIndex());
             ArchiveRetention.Mark mark = entries.mark(index);
             if (mark == null || (index < entries.lastIndex() && entries.sizeBytes(index + 1) < 0)) {

@@ -42,6 +42,10 @@ final class BackupHolds {
             String id = HexFormat.of().toHexDigits(random.nextLong())
                     + HexFormat.of().toHexDigits(random.nextLong());
             HeldFiles held = state.hold("backup-" + id, true);
+            if (state.isSharded()) { // The split has come meanwhile.
+                held.close();
+                throw Failures.sharded();
+            }
             Map<String, ShippedFile> files = held.contents().files().stream()
                     .collect(Collectors.toMap(file -> file.name().toString(), file -> file));
             synchronized (this) {

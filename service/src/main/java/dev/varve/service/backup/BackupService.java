@@ -10,6 +10,7 @@ import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -58,7 +59,7 @@ public final class BackupService {
      * @param bytesPerSecond the highest rate for the files; 0 for no limit
      */
     public CompletableFuture<BackupHold> hold(Caller caller, boolean stale, long bytesPerSecond, long deadlineNanos) {
-        caller.require(Permission.BACKUP);
+        requireBackups(caller);
         Supplier<BackupHold> hold = () -> holds.add(served.replica().store().state(), rate.pace(bytesPerSecond));
         CompletableFuture<BackupHold> audited = new CompletableFuture<>();
         var _ = (stale ? onPool(hold) : whenCurrent(deadlineNanos, hold)).whenComplete((made, failure) -> {
@@ -70,7 +71,7 @@ public final class BackupService {
 
     /** Returns a file of a hold from an offset on. */
     public BackupBody file(Caller caller, String hold, String file, long offset) {
-        caller.require(Permission.BACKUP);
+        requireBackups(caller);
         return holds.open(hold, file, offset);
     }
 
@@ -89,13 +90,22 @@ public final class BackupService {
      * leaders have acknowledged.
      */
     public CompletableFuture<BackupBody> log(Caller caller, long from, long deadlineNanos) {
-        caller.require(Permission.BACKUP);
+        requireBackups(caller);
         requireLeader();
         long wallMicros = environment.wallMicros();
         return whenCurrent(deadlineNanos, () -> {
             requireLeader();
             return ArchiveLog.read(served.replica().store(), caller.name(), from, wallMicros);
         });
+    }
+
+    /** Reports and releases stay possible with shards, so that the operator learns why the backups fail. */
+    private void requireBackups(Caller caller) {
+        caller.require(Permission.BACKUP);
+        ShardHost host = served.shards();
+        if (host != null && host.isSharded()) {
+            throw Failures.sharded();
+        }
     }
 
     private void requireLeader() {

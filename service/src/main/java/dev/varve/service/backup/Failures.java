@@ -2,6 +2,7 @@ package dev.varve.service.backup;
 
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.io.IoErrors;
@@ -21,5 +22,20 @@ final class Failures {
                 ? Kind.CORRUPTION
                 : IoErrors.isDiskFull(error) ? Kind.DISK_FULL : Kind.READ_FAILED;
         return new ServiceException(kind, what + ": " + IoErrors.describe(error));
+    }
+
+    /**
+     * Refuses a store that has no longer all keys. The root deletes them after its split, and an archive of that would
+     * restore an empty store. The manifest names the split before it is applied, so a check after the checkpoint or the
+     * end of the log was taken is safe.
+     */
+    static void requireUnsharded(StateMachine state) {
+        if (state.isSharded()) {
+            throw sharded();
+        }
+    }
+
+    static ServiceException sharded() {
+        return new ServiceException(Kind.SHARDED, "the cluster has shards, and this version cannot back up shards");
     }
 }

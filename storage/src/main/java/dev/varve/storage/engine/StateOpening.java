@@ -100,6 +100,11 @@ public final class StateOpening {
             throws IOException {
         NodeResources.Seat seat = null;
         try {
+            if (owner == LogOwner.STORE && directory.manifest().state().isSharded()) {
+                throw new UnusableDirectoryException(
+                        "it belongs to a cluster with shards, has only a part of the keys, and cannot be opened alone."
+                                + " Start the node on its own --data, with --node-id, --raft and --peers");
+            }
             if (owner == LogOwner.STORE && isMember(directory)) {
                 String node = directory.manifest().state().identity().nodeId();
                 throw new UnusableDirectoryException(
