@@ -64,6 +64,7 @@ module dev.varve.storage {
     exports dev.varve.storage.files to
             dev.varve.backup,
             dev.varve.bench,
+            dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
             dev.varve.service,

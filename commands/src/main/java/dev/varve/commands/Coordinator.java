@@ -82,6 +82,11 @@ final class Coordinator {
         return write;
     }
 
+    /** Returns how many spanning writes are not answered yet. */
+    int running() {
+        return writes.size();
+    }
+
     // ---- For spanning writes ----
 
     /** Returns the id of a new attempt. */

@@ -71,6 +71,11 @@ public final class SequencerMemory {
         this.large = new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, 0, ValueMemory.LARGE_BYTES_MAX), 0);
     }
 
+    /** Returns the bytes of the commands in flight and of their values, in all sequencers. */
+    public long usedBytes() {
+        return bytes.used() + values.used() + large.used();
+    }
+
     void join() {
         if (sequencers.incrementAndGet() > 1) {
             shared = true;

@@ -148,6 +148,13 @@ public final class ShardLeader {
                         write.failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(write.failure)));
     }
 
+    /** Returns how many spanning writes this node coordinates now. */
+    public int spanningCommands() {
+        int[] running = new int[1];
+        steps.locked(() -> running[0] = coordinator.running());
+        return running[0];
+    }
+
     /** Lets every write that is decided from now on exceed a revision; see {@link Proposer#exceed}. */
     public void exceed(long floor) {
         if (descriptor.isSharded()) { // Any other log has no floors.

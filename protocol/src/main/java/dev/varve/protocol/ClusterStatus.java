@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param oldestVersion the oldest version of Varve that can join the cluster or open its data; null without a level
  * @param members all nodes, by name
  * @param certificates the certificates of the members, as they last reported them
+ * @param sharded true if the cluster has {@linkplain ShardStatus shards}. The other fields then describe its root
  */
 public record ClusterStatus(
         @Nullable String cluster,
@@ -25,11 +26,25 @@ public record ClusterStatus(
         @Nullable Integer level,
         @Nullable String oldestVersion,
         List<Member> members,
-        List<Certificate> certificates) {
+        List<Certificate> certificates,
+        boolean sharded) {
 
     public ClusterStatus {
         members = List.copyOf(members);
         certificates = List.copyOf(certificates);
+    }
+
+    /** Creates the status of a cluster without shards. */
+    public ClusterStatus(
+            @Nullable String cluster,
+            String node,
+            @Nullable String leader,
+            long term,
+            @Nullable Integer level,
+            @Nullable String oldestVersion,
+            List<Member> members,
+            List<Certificate> certificates) {
+        this(cluster, node, leader, term, level, oldestVersion, members, certificates, false);
     }
 
     /**
@@ -126,6 +141,9 @@ public record ClusterStatus(
             json.text("oldestVersion", oldestVersion);
             json.objects("members", members, Member::write);
             json.objects("certificates", certificates, Certificate::write);
+            if (sharded) {
+                json.flag("sharded", true);
+            }
         });
     }
 
@@ -140,6 +158,7 @@ public record ClusterStatus(
                 json.optionalInt("level"),
                 json.optionalText("oldestVersion"),
                 json.objects("members", Member::read),
-                json.objects("certificates", Certificate::read));
+                json.objects("certificates", Certificate::read),
+                json.flag("sharded"));
     }
 }

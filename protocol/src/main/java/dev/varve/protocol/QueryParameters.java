@@ -60,12 +60,18 @@ public final class QueryParameters {
     public static final String SEPARATOR = "separator";
     public static final String SEPARATOR64 = "separator64";
 
+    // ---- Shards ----
+
+    public static final String SHARD = "shard";
+    public static final String REPLICAS = "replicas";
+    public static final String PREVIEW = "preview";
+
     // ---- Backups ----
 
     /** The name of a repository in the status of backups. */
     public static final String REPOSITORY = "repository";
 
-    /** The index of the last log entry that an archive has, or the time of the oldest event. */
+    /** The index of the last log entry that an archive has, the time of the oldest event, or the source of a move. */
     public static final String FROM = "from";
 
     /** Where in a file its download begins. */

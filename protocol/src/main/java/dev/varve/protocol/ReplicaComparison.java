@@ -1,6 +1,7 @@
 package dev.varve.protocol;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,9 +11,14 @@ import org.jspecify.annotations.Nullable;
  * @param revision the revision; null if there was no comparison
  * @param replicas the digest of each replica
  * @param differences a few key ranges in which a replica differs from the node that compares
+ * @param shards the comparisons of the shards. {@code equal} covers them too; the other fields describe the root
  */
 public record ReplicaComparison(
-        @Nullable Boolean equal, @Nullable Long revision, List<Replica> replicas, List<Difference> differences) {
+        @Nullable Boolean equal,
+        @Nullable Long revision,
+        List<Replica> replicas,
+        List<Difference> differences,
+        List<Shard> shards) {
 
     /** The answer of a node that has not compared the replicas yet. */
     public static final ReplicaComparison NONE = new ReplicaComparison(null, null, List.of(), List.of());
@@ -20,6 +26,26 @@ public record ReplicaComparison(
     public ReplicaComparison {
         replicas = List.copyOf(replicas);
         differences = List.copyOf(differences);
+        shards = List.copyOf(shards);
+    }
+
+    /** Creates the comparison of one group. */
+    public ReplicaComparison(
+            @Nullable Boolean equal, @Nullable Long revision, List<Replica> replicas, List<Difference> differences) {
+        this(equal, revision, replicas, differences, List.of());
+    }
+
+    /** The comparison of one shard's replicas. */
+    public record Shard(int id, ReplicaComparison comparison) {
+
+        private void write(JsonWriter json) {
+            json.number("shard", id);
+            comparison.write(json);
+        }
+
+        private static Shard read(JsonFields json) {
+            return new Shard((int) json.number("shard"), ReplicaComparison.read(json));
+        }
     }
 
     /**
@@ -69,6 +95,17 @@ public record ReplicaComparison(
         }
     }
 
+    /** Returns this comparison of the root together with those of shards. */
+    public ReplicaComparison with(List<Shard> ofShards) {
+        boolean differs = ofShards.stream().anyMatch(shard -> Boolean.FALSE.equals(shard.comparison.equal));
+        return new ReplicaComparison(differs ? Boolean.FALSE : equal, revision, replicas, differences, ofShards);
+    }
+
+    /** Returns the comparison of each group: this one, and those of the shards. */
+    public Stream<ReplicaComparison> groups() {
+        return Stream.concat(Stream.of(this), shards.stream().map(Shard::comparison));
+    }
+
     /** Returns this comparison with empty bounds of the ranges, since these are keys. */
     public ReplicaComparison withoutKeys() {
         return new ReplicaComparison(
@@ -78,27 +115,37 @@ public record ReplicaComparison(
                 differences.stream()
                         .map(each -> new Difference(each.node, "", ""))
                         .distinct()
+                        .toList(),
+                shards.stream()
+                        .map(shard -> new Shard(shard.id, shard.comparison.withoutKeys()))
                         .toList());
     }
 
     public String toJson() {
-        return JsonWriter.line(json -> {
-            json.flag("equal", equal);
-            json.number("revision", revision);
-            json.objects("nodes", replicas, Replica::write);
-            json.objects("differences", differences, Difference::write);
-        });
+        return JsonWriter.line(this::write);
+    }
+
+    private void write(JsonWriter json) {
+        json.flag("equal", equal);
+        json.number("revision", revision);
+        json.objects("nodes", replicas, Replica::write);
+        json.objects("differences", differences, Difference::write);
+        if (!shards.isEmpty()) {
+            json.objects("shards", shards, Shard::write);
+        }
     }
 
     /** Reads the answer of a server of any version. */
     public static ReplicaComparison parse(String text) {
-        JsonFields json = JsonFields.parse(text);
-        return json.has("equal")
-                ? new ReplicaComparison(
-                        json.flag("equal"),
-                        json.number("revision"),
-                        json.objects("nodes", Replica::read),
-                        json.objects("differences", Difference::read))
-                : NONE;
+        return read(JsonFields.parse(text));
+    }
+
+    private static ReplicaComparison read(JsonFields json) {
+        return new ReplicaComparison(
+                json.has("equal") ? json.flag("equal") : null,
+                json.has("revision") ? json.number("revision") : null,
+                json.objects("nodes", Replica::read),
+                json.objects("differences", Difference::read),
+                json.objects("shards", Shard::read));
     }
 }

@@ -65,6 +65,16 @@ public final class Routes {
     public static final String COMPARE = "/v1/cluster/compare";
     public static final String DIGESTS = "/v1/cluster/digests";
 
+    // ---- Shards ----
+
+    public static final String SHARDS = "/v1/shards";
+    public static final String SHARDS_ENABLE = "/v1/shards/enable";
+    public static final String SHARDS_SPLIT = "/v1/shards/split";
+    public static final String SHARDS_MOVE = "/v1/shards/move";
+
+    /** The prefixes inside which no shard is split. */
+    public static final String SHARDS_KEPT = "/v1/shards/kept";
+
     // ---- Backups ----
 
     public static final String BACKUP_HOLDS = "/v1/backup/holds";

@@ -138,4 +138,44 @@ class StatusRecordsTest {
             assertThatThrownBy(() -> ClusterStatus.parse(part)).as(part).isInstanceOf(JacksonException.class);
         }
     }
+
+    @Test
+    void shardsAreReadAsTheyWereWrittenAndHideTheirKeys() {
+        ShownKey own = ShownKey.of("app/m");
+        ShownKey foreign = ShownKey.of(new byte[] {'o', -1});
+        List<ShardStatus.Replica> replicas = List.of(new ShardStatus.Replica("a", "failed", 9, 2, "no \"disk\""));
+        ShardStatus status = new ShardStatus(
+                3,
+                List.of(
+                        new ShardStatus.Shard(1, null, own, "a", 1L << 40, 5, replicas),
+                        new ShardStatus.Shard(2, own, foreign, null, 0, 0, List.of())),
+                List.of(own, foreign),
+                List.of(
+                        new ShardJob(1, "split", "done", 1, 2, foreign, null, null, TIME, TIME, 0, 0, null),
+                        new ShardJob(2, "move", "fetch", 1, null, null, "a", "d", TIME, null, 3, 4, "waits")),
+                List.of(new ShardStatus.Node("a", true, 1, 64, 1L << 40)));
+
+        assertThat(ShardStatus.parse(status.toJson())).isEqualTo(status);
+        ShardStatus shown = status.shownIf(key -> key[0] == 'a');
+        assertThat(ShardStatus.parse(shown.toJson())).isEqualTo(shown);
+        assertThat(shown.toJson()).contains("app/m", "hidden").doesNotContain("key64", "prefix64");
+    }
+
+    @Test
+    void aComparisonIsEqualOnlyIfAllItsShardsAre() {
+        ReplicaComparison same = new ReplicaComparison(true, 7L, List.of(), List.of());
+        ReplicaComparison other = new ReplicaComparison(
+                false, 8L, List.of(), List.of(new ReplicaComparison.Difference("b", "00aa", "00bb")));
+        List<ReplicaComparison.Shard> shards =
+                List.of(new ReplicaComparison.Shard(1, same), new ReplicaComparison.Shard(2, other));
+
+        assertThat(same.with(shards.subList(0, 1)).equal()).isTrue();
+        assertThat(ReplicaComparison.NONE.with(shards.subList(0, 1)).equal()).isNull();
+        for (ReplicaComparison root : List.of(same, ReplicaComparison.NONE)) {
+            ReplicaComparison all = root.with(shards);
+            assertThat(all.equal()).isFalse();
+            assertThat(ReplicaComparison.parse(all.toJson())).isEqualTo(all);
+            assertThat(all.withoutKeys().toJson()).doesNotContain("00aa");
+        }
+    }
 }

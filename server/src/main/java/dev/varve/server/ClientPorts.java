@@ -168,7 +168,7 @@ final class ClientPorts {
                 backups,
                 journal,
                 audit,
-                new MetricsPage(served, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
+                new MetricsPage(served, admin, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
                 insight.start(served, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings);
         services = present;

@@ -64,6 +64,7 @@ public final class GroupRequests {
     private final RaftProposer.Admission admission;
     private final RaftProposer.Watch watch;
     private final WriteSequencer sequencer;
+    private final SequencerMemory memory;
     private final ReadRounds rounds;
     private final ReadRounds leaseRounds;
     private final ReadRounds timeRounds;
@@ -118,7 +119,7 @@ public final class GroupRequests {
         StoredState state = new StoredState(store, users, overdue);
         this.counts = state.counts();
         NodeResources resources = store.state().resources();
-        SequencerMemory memory =
+        this.memory =
                 resources.shared(SequencerMemory.class, () -> new SequencerMemory(state, SequencerLimits.defaults()));
         this.sequencer = new WriteSequencer(state, GroupRequests::refuse, coldReads, memory);
         this.rounds = rounds(false);
@@ -388,5 +389,10 @@ public final class GroupRequests {
         decisions.end();
         sequencer.leave();
         counts.clear();
+    }
+
+    /** See {@link SequencerMemory#usedBytes}. */
+    public long nodeBytesInFlight() {
+        return memory.usedBytes();
     }
 }

@@ -76,6 +76,9 @@ public final class MessageIds {
     /** Asks a node for one step of a job. */
     public static final int SHARD_ORDER = 97;
 
+    /** Asks a replica of a shard to compare its group. */
+    public static final int SHARD_COMPARE = 108;
+
     /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
      * cluster is sharded only at a level that tells that all nodes know them.
      */

@@ -301,9 +301,22 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
-    public synchronized void addListener(StoreListener listener) {
-        listeners.add(listener);
-        replica.store().addListener(listener);
+    public void addListener(StoreListener listener) {
+        synchronized (this) {
+            listeners.add(listener);
+            replica.store().addListener(listener);
+        }
+        host.listen(new ShardHost.Listener() {
+            @Override
+            public void started(ShardReplica started) {
+                if (started.shard() != 0) {
+                    started.store().addListener(listener);
+                }
+            }
+
+            @Override
+            public void ended(ShardReplica ended) {}
+        });
     }
 
     @Override

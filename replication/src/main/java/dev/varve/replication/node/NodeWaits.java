@@ -18,6 +18,12 @@ public record NodeWaits(
 
     public static final NodeWaits NONE = new NodeWaits(Periods.NONE, Periods.NONE, null);
 
+    /** Returns the waits for a shard that has no replica on this node: all of the time belongs to its leader. */
+    public static NodeWaits elsewhere(long fromNanos, long toNanos) {
+        Periods whole = Periods.of(fromNanos, toNanos);
+        return new NodeWaits(Periods.NONE, Periods.NONE, new GroupWaits(whole, Periods.NONE, whole));
+    }
+
     /** Returns the waits between two times of the ticker. Never waits for the disk. */
     public static NodeWaits of(Replica replica, long fromNanos, long toNanos) {
         try {

@@ -8,6 +8,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.Times;
 import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Lookup;
@@ -143,6 +144,16 @@ public interface Replica {
 
     /** Returns the statistics of this node's sequencer. */
     SequencerStats sequencerStats();
+
+    /** Returns the {@link SequencerStats#bytesInFlight} of all sequencers of this node, which share that memory. */
+    default long nodeBytesInFlight() {
+        return sequencerStats().bytesInFlight();
+    }
+
+    /** Returns the transfers of checkpoints. The fetched bytes are those of the whole node. */
+    default ClusterView.CatchUp catchUp() {
+        return ClusterView.CatchUp.NONE;
+    }
 
     /** Returns when this node waited for others within a period, on the ticker; null for a standalone store. */
     default @Nullable GroupWaits groupWaits(long fromNanos, long toNanos) {

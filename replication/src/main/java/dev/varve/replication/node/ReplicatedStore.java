@@ -670,7 +670,13 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         return peers.lag();
     }
 
-    ClusterView.CatchUp catchUp() {
+    @Override
+    public long nodeBytesInFlight() {
+        return requests.nodeBytesInFlight();
+    }
+
+    @Override
+    public ClusterView.CatchUp catchUp() {
         return new ClusterView.CatchUp(
                 fetcher.progress() != null, node.fetchedBytes().get(), sender.sentBytes());
     }

@@ -8,6 +8,8 @@ import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.users.ServedUsers;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -22,12 +24,20 @@ public interface ServedStore extends AutoCloseable {
      */
     Replica replica();
 
+    /** Returns all replicas that run on this node now: first {@link #replica}, then those of shards. */
+    default List<Replica> replicas() {
+        ShardHost host = shards();
+        List<Replica> all = new ArrayList<>(List.of(replica()));
+        all.addAll(host == null ? List.of() : host.replicas());
+        return all;
+    }
+
     /** Returns the host of this node's shards, also while the cluster has none. Returns null on a single server. */
     default @Nullable ShardHost shards() {
         return null;
     }
 
-    /** Registers a listener for measurements of the store, until this is closed. */
+    /** Registers a listener for measurements of all stores of the node, until this is closed. */
     void addListener(StoreListener listener);
 
     /**

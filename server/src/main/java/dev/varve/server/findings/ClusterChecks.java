@@ -38,7 +38,11 @@ public final class ClusterChecks {
                     "no-leader",
                     ERROR,
                     null,
-                    "The cluster has no leader that " + status.node() + " knows, so writes and most reads fail.",
+                    status.sharded()
+                            ? "The root of the cluster has no leader that " + status.node() + " knows, so changes of"
+                                    + " users, members and shards fail. 'varve shards list' shows the shards' leaders."
+                            : "The cluster has no leader that " + status.node()
+                                    + " knows, so writes and most reads fail.",
                     "Start the missing nodes, or repair the network between their --raft addresses. A majority of the"
                             + " voters must be connected. 'varve cluster status' shows them."));
         }

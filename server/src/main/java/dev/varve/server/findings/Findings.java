@@ -12,6 +12,7 @@ import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.UnexpectedAnswerException;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.ServerOptions;
 import dev.varve.service.ReadPool;
@@ -195,7 +196,7 @@ public final class Findings {
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
-        found.addAll(BackupChecks.check(progress, now));
+        found.addAll(status.sharded() ? BackupChecks.withShards(progress) : BackupChecks.check(progress, now));
         return new FindingsReport(
                 found.stream()
                         .distinct()
@@ -241,14 +242,17 @@ public final class Findings {
 
     private FindingsReport checkThisNode() {
         String node = served.view().node();
-        Store store = served.replica().store();
-        List<Finding> found = new ArrayList<>(StoreChecks.health(node, store.health()));
+        List<Store> stores = served.replicas().stream().map(Replica::store).toList();
+        List<Finding> found = new ArrayList<>();
+        stores.forEach(store -> found.addAll(StoreChecks.health(node, store.health())));
         found.addAll(StoreChecks.damage(
                 node, options.cluster() != null, admin.damage().places()));
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
         found.addAll(exposure.check(node, anonymousHasRights()));
-        NodeFacts facts = machine.measure(node, store.stats().fileBytes(), syncs.nanos());
+        long fileBytes =
+                stores.stream().mapToLong(store -> store.stats().fileBytes()).sum();
+        NodeFacts facts = machine.measure(node, fileBytes, syncs.nanos());
         found.addAll(MachineChecks.check(facts, exposure.onNetwork(), options.maxConnections()));
         return new FindingsReport(found, List.of(facts), List.of());
     }

@@ -95,12 +95,7 @@ public final class StoreChecks {
 
     /** Checks the last comparison that a node has made. A replica that could not be read is no difference. */
     static List<Finding> comparison(String node, ReplicaComparison comparison) {
-        long digests = comparison.replicas().stream()
-                .filter(replica -> replica.trouble() == null)
-                .map(ReplicaComparison.Replica::digest)
-                .distinct()
-                .count();
-        if (digests <= 1) {
+        if (comparison.groups().allMatch(group -> digests(group) <= 1)) {
             return List.of();
         }
         return List.of(new Finding(
@@ -110,5 +105,13 @@ public final class StoreChecks {
                 "The nodes had different data when " + node + " last compared them.",
                 "Find the node that differs with 'varve cluster verify', sent to " + node + ". Start that node with an"
                         + " empty directory, and verify again."));
+    }
+
+    private static long digests(ReplicaComparison group) {
+        return group.replicas().stream()
+                .filter(replica -> replica.trouble() == null)
+                .map(ReplicaComparison.Replica::digest)
+                .distinct()
+                .count();
     }
 }

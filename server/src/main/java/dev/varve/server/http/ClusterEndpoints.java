@@ -100,6 +100,7 @@ final class ClusterEndpoints {
                 .admin()
                 .compare(
                         request.caller(),
+                        request.deadlineNanos(),
                         whenDone(connection, request, suspended, Problems::of, ClusterEndpoints::digests));
     }
 

@@ -28,6 +28,7 @@ final class Endpoints {
                     BatchEndpoint.ENDPOINTS,
                     WatchHandler.ENDPOINTS,
                     ClusterEndpoints.ENDPOINTS,
+                    ShardEndpoints.ENDPOINTS,
                     InsightEndpoints.ENDPOINTS,
                     EventEndpoints.ENDPOINTS,
                     UserEndpoints.ENDPOINTS,

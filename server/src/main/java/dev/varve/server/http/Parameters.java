@@ -99,6 +99,15 @@ final class Parameters {
         return key(parsed == null ? query.required(QueryParameters.KEY) : parsed);
     }
 
+    /** An optional key or prefix that is neither read nor written, so that it needs no right. */
+    byte @Nullable [] boundary(String name, String name64) {
+        byte[] parsed = query.optional(name, name64);
+        if (parsed != null && parsed.length > limits.keyBytesMax()) {
+            throw Limits.keyTooLarge(parsed.length, limits);
+        }
+        return parsed;
+    }
+
     private byte[] key(byte[] parsed) {
         if (parsed.length > limits.keyBytesMax()) {
             throw Limits.keyTooLarge(parsed.length, limits);

@@ -3,6 +3,7 @@ package dev.varve.server.insight;
 import com.sun.management.OperatingSystemMXBean;
 import dev.varve.protocol.HistorySeries;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.metrics.ProcessUsage;
 import dev.varve.server.metrics.Totals;
@@ -13,11 +14,11 @@ import dev.varve.storage.StoreStats;
 import java.lang.management.ManagementFactory;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,9 +35,10 @@ public final class VitalsReader {
     private final Supplier<Totals> totals;
     private final Map<HistorySeries, LongSupplier> more;
 
-    private @Nullable StoreStats stats;
-    private long keptLogBytes;
-    private long statsNanos;
+    /** The last sizes of each store, by its shard. */
+    private Map<Integer, Sizes> sizes = Map.of();
+
+    private record Sizes(StoreStats stats, long keptLogBytes, long nanos) {}
 
     /** Loaded by the first reading, so that it does not delay the start of the server. */
     private static final class Beans {
@@ -73,23 +75,34 @@ public final class VitalsReader {
         ClusterView view = served.view();
         boolean leads = view.cluster() == null || view.node().equals(view.leader());
         vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
-        vitals.gauges()
-                .put(HistorySeries.LAG, (double) Math.max(0, served.replica().lag()));
+        List<Replica> replicas = served.replicas();
+        replicas.forEach(replica -> add(vitals.gauges(), HistorySeries.LAG, Math.max(0, replica.lag())));
         vitals.silentLags().putAll(SilentLags.of(view));
-        Store store = served.replica().store();
-        StoreStats known = stats;
-        if (known == null || known.revision() != store.revision() || vitals.nanos() - statsNanos >= IDLE_STATS_NANOS) {
-            known = store.stats();
-            stats = known;
-            keptLogBytes = store.state().keptLogBytes();
-            statsNanos = vitals.nanos();
+        Map<Integer, Sizes> now = new HashMap<>();
+        for (Replica replica : replicas) {
+            now.put(replica.store().state().shard(), sizes(replica.store(), vitals.nanos()));
         }
-        long delayNanos = known.flushDelayNanos() + known.mergeDelayNanos() + known.spaceDelayNanos();
-        vitals.counters().put(HistorySeries.WRITTEN_BYTES, (double) known.bytesWritten());
-        vitals.counters().put(HistorySeries.WRITE_DELAY, delayNanos / 1e9);
-        vitals.gauges().put(HistorySeries.FILE_BYTES, (double) known.fileBytes());
-        vitals.gauges().put(HistorySeries.LIVE_BYTES, (double) known.liveBytes());
-        vitals.gauges().put(HistorySeries.KEPT_LOG_BYTES, (double) keptLogBytes);
+        sizes = now;
+        for (Sizes each : now.values()) {
+            StoreStats stats = each.stats;
+            long delayNanos = stats.flushDelayNanos() + stats.mergeDelayNanos() + stats.spaceDelayNanos();
+            add(vitals.counters(), HistorySeries.WRITTEN_BYTES, stats.bytesWritten());
+            vitals.counters().merge(HistorySeries.WRITE_DELAY, delayNanos / 1e9, Double::sum);
+            add(vitals.gauges(), HistorySeries.FILE_BYTES, stats.fileBytes());
+            add(vitals.gauges(), HistorySeries.LIVE_BYTES, stats.liveBytes());
+            add(vitals.gauges(), HistorySeries.KEPT_LOG_BYTES, each.keptLogBytes);
+        }
+    }
+
+    private Sizes sizes(Store store, long nanos) {
+        Sizes known = sizes.get(store.state().shard());
+        return known != null && known.stats.revision() == store.revision() && nanos - known.nanos < IDLE_STATS_NANOS
+                ? known
+                : new Sizes(store.stats(), store.state().keptLogBytes(), nanos);
+    }
+
+    private static void add(Map<HistorySeries, Double> sums, HistorySeries series, long value) {
+        sums.merge(series, (double) value, Double::sum);
     }
 
     private void readProcess(Vitals vitals) {

@@ -1,22 +1,22 @@
 package dev.varve.server.metrics;
 
+import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ClusterView.MemberView;
-import dev.varve.replication.repair.ReplicaDigests;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
-import org.jspecify.annotations.Nullable;
 
-/** The metrics of the cluster, as this node sees it. A single server has none. */
+/** The metrics of the cluster, as this node sees it. Those of Raft are the root's. A single server has none. */
 final class ClusterMetrics {
 
     private ClusterMetrics() {}
 
-    static List<MetricSnapshot> collect(ClusterView view, @Nullable ReplicaDigests compared) {
+    static List<MetricSnapshot> collect(
+            ClusterView view, ReplicaSums<ReplicaFigures> sums, ReplicaComparison compared) {
         if (view.cluster() == null) {
             return List.of();
         }
@@ -43,7 +43,7 @@ final class ClusterMetrics {
                 Snapshots.gauge(
                         "varve_catch_up_running",
                         "1 while this node fetches a checkpoint from another node, else 0.",
-                        view.catchUp().running() ? 1L : 0L),
+                        sums.max(each -> each.catchUp().running() ? 1 : 0)),
                 Snapshots.counter(
                         "varve_catch_up_fetched_bytes",
                         "Bytes of checkpoints fetched from other nodes.",
@@ -51,11 +51,12 @@ final class ClusterMetrics {
                 Snapshots.counter(
                         "varve_catch_up_sent_bytes",
                         "Bytes of checkpoints sent to other nodes.",
-                        view.catchUp().sentBytes()),
+                        sums,
+                        each -> each.catchUp().sentBytes()),
                 Snapshots.gauge(
                         "varve_replicas_differ",
                         "1 if this node's last comparison of the replicas found a difference, else 0.",
-                        compared == null || compared.differences().isEmpty() ? 0L : 1L),
+                        compared.groups().allMatch(group -> group.differences().isEmpty()) ? 0L : 1L),
                 ofPeers(
                         "varve_peer_reachable",
                         "1 if the node has answered recently, else 0.",

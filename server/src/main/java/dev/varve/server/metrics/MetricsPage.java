@@ -1,10 +1,14 @@
 package dev.varve.server.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.storage.engine.NodeResources;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
@@ -22,11 +26,15 @@ public final class MetricsPage {
     private static final String OPEN_METRICS = "application/openmetrics-text";
 
     private final ServedStore served;
+    private final ClusterAdmin admin;
     private final BackupService backups;
     private final LogSyncMetrics syncs;
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
     private final ExpositionFormats formats = ExpositionFormats.init();
+
+    @GuardedBy("this")
+    private final ReplicaSums<ReplicaFigures> sums = new ReplicaSums<>(ReplicaFigures::shard);
 
     /**
      * The rendered metrics.
@@ -38,11 +46,13 @@ public final class MetricsPage {
 
     public MetricsPage(
             ServedStore served,
+            ClusterAdmin admin,
             BackupService backups,
             LogSyncMetrics syncs,
             List<LoopMetrics> loops,
             List<Gauge> gauges) {
         this.served = served;
+        this.admin = admin;
         this.backups = backups;
         this.syncs = syncs;
         this.loops = List.copyOf(loops);
@@ -72,10 +82,7 @@ public final class MetricsPage {
         metrics.addAll(RequestMetrics.collect(loops));
         metrics.addAll(ProtocolMetrics.collect(loops));
         metrics.addAll(syncs.collect());
-        Replica replica = served.replica();
-        metrics.addAll(StoreMetrics.collect(replica.store()));
-        metrics.addAll(ClusterMetrics.collect(served.view(), replica.lastCompared()));
-        metrics.addAll(SequencerMetrics.collect(replica.sequencerStats()));
+        metrics.addAll(ofReplicas());
         metrics.addAll(SecretMetrics.collect(served.users().known()));
         metrics.addAll(BackupMetrics.collect(backups.overview()));
         metrics.addAll(Snapshots.gauges(gauges));
@@ -86,5 +93,22 @@ public final class MetricsPage {
                 ClusterView.BUILD));
         metrics.addAll(JvmMetrics.collect());
         return new MetricSnapshots(metrics);
+    }
+
+    /** Two requests take turns, since the sums of counters must see the figures in their order. */
+    private synchronized List<MetricSnapshot> ofReplicas() {
+        List<Replica> replicas = served.replicas();
+        sums.set(replicas.stream().map(ReplicaFigures::of).toList());
+        List<MetricSnapshot> metrics = new ArrayList<>(StoreMetrics.collect(sums));
+        metrics.addAll(ClusterMetrics.collect(served.view(), sums, admin.lastComparison()));
+        long bytesInFlight = sums.root().sequencer().bytesInFlight();
+        ShardHost host = served.shards();
+        if (host != null && host.isSharded()) {
+            NodeResources resources = replicas.getFirst().store().state().resources();
+            metrics.addAll(ShardMetrics.collect(admin.shards().count(), host, resources));
+            bytesInFlight = replicas.getFirst().nodeBytesInFlight();
+        }
+        metrics.addAll(SequencerMetrics.collect(sums, bytesInFlight));
+        return metrics;
     }
 }

@@ -12,6 +12,7 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 
 /** Creates metric snapshots from numbers that are counted elsewhere. */
 final class Snapshots {
@@ -55,6 +56,11 @@ final class Snapshots {
 
     static MetricSnapshot counter(String name, String help, long value) {
         return counter(name, help, (double) value);
+    }
+
+    /** Creates a counter that sums the replicas of this node. */
+    static <T> MetricSnapshot counter(String name, String help, ReplicaSums<T> sums, ToLongFunction<T> value) {
+        return counter(name, help, sums.count(name, value));
     }
 
     /** Creates a counter. The name must not end in {@code _total}, which is added. */

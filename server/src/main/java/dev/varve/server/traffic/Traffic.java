@@ -1,7 +1,9 @@
 package dev.varve.server.traffic;
 
 import dev.varve.replication.node.NodeWaits;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sharding.Shards;
 import java.time.InstantSource;
 import java.util.SplittableRandom;
 import java.util.function.LongSupplier;
@@ -49,9 +51,25 @@ public final class Traffic {
     }
 
     void addSlow(RequestFacts request, Span span, ClientWaits waits) {
-        ServedStore store = served;
-        NodeWaits node =
-                store == null ? NodeWaits.NONE : NodeWaits.of(store.replica(), span.beganNanos(), span.endNanos());
+        NodeWaits node = waits(request, span);
         slow.add(request, span, Stages.of(span, request.access(), waits, node), pauses.during(span));
+    }
+
+    /** Returns the waits of the replica that has the request's first key. */
+    private NodeWaits waits(RequestFacts request, Span span) {
+        ServedStore store = served;
+        if (store == null) {
+            return NodeWaits.NONE;
+        }
+        Shards shards = Shards.of(store);
+        Replica replica = !shards.isSharded() || request.keys().isEmpty()
+                ? store.replica()
+                : shards.host()
+                        .replica(shards.map()
+                                .shardWith(request.keys().getFirst())
+                                .id());
+        return replica == null
+                ? NodeWaits.elsewhere(span.beganNanos(), span.endNanos())
+                : NodeWaits.of(replica, span.beganNanos(), span.endNanos());
     }
 }

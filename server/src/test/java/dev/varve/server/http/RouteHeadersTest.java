@@ -54,8 +54,16 @@ class RouteHeadersTest {
 
     /** The queries that only one method of a path takes. */
     private static final Map<String, String> ROUTE_QUERIES = Map.of(
-            "DELETE /v1/backup/status", "?repository=r",
-            "POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z");
+            "DELETE /v1/backup/status",
+            "?repository=r",
+            "POST /v1/shards/move",
+            "?shard=1&to=n2",
+            "PUT /v1/shards/kept",
+            "?prefix=k",
+            "DELETE /v1/shards/kept",
+            "?prefix=k",
+            "POST /v1/admin/events/restores",
+            "?prefix=k&to=2026-01-01T00:00:00Z");
 
     private static final Map<String, String> BODIES = Map.of(
             "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"list\",\"type\":\"list\",\"items\":[\"1\"]}}]}",

@@ -6,15 +6,19 @@ import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.Health;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreStats;
+import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -28,18 +32,28 @@ public final class ClusterAdmin {
     private final ServedStore served;
     private final AuditLog audit;
     private final Questions questions;
+    private final ShardControl control;
+    private final ShardComparisons comparisons;
 
     public ClusterAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
         this.questions = new Questions(served);
+        this.control = new ShardControl(Shards.of(served), audit);
+        this.comparisons = new ShardComparisons(served, Shards.of(served));
     }
 
     // ---- Status ----
 
     /** The cluster as this node sees it. */
     public ClusterStatus status() {
-        return Statuses.of(served.view());
+        ShardHost host = served.shards();
+        return Statuses.of(served.view(), host != null && host.isSharded());
+    }
+
+    /** Lists and changes the shards. */
+    public ShardControl shards() {
+        return control;
     }
 
     /**
@@ -79,15 +93,17 @@ public final class ClusterAdmin {
     /** The cluster time of the last write in the last checkpoint of this node, in microseconds since 1970. */
     public long checkpointMicros() {
         try {
-            Replica replica = served.replica();
-            return Math.max(replica.checkpointMicros(), 1000 * replica.store().createdMillis());
+            long created = 1000 * served.replica().store().createdMillis();
+            return served.replicas().stream()
+                    .mapToLong(Replica::checkpointMicros)
+                    .reduce(created, Math::max);
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
         }
     }
 
     /**
-     * The state of this node's log.
+     * The state of this node's log, or of all its logs if it has shards.
      *
      * @param pendingBytes the size of the writes that wait for their commit
      * @param checkpointMicros see {@link ClusterAdmin#checkpointMicros}
@@ -97,10 +113,13 @@ public final class ClusterAdmin {
     /** Returns the state of the log, or null while another store replaces this one. */
     public @Nullable LogStatus logStatus() {
         try {
-            Store store = served.replica().store();
-            StoreStats stats = store.stats();
-            boolean takesWrites = store.health().state() == Health.State.OK;
-            return new LogStatus(takesWrites, stats.logBytes(), stats.pendingBytes(), checkpointMicros());
+            List<Store> stores = stores();
+            List<StoreStats> stats = stores.stream().map(Store::stats).toList();
+            return new LogStatus(
+                    stores.stream().allMatch(store -> store.health().state() == Health.State.OK),
+                    stats.stream().mapToLong(StoreStats::logBytes).sum(),
+                    stats.stream().mapToLong(StoreStats::pendingBytes).sum(),
+                    checkpointMicros());
         } catch (StoreException | ServiceException e) {
             return null;
         }
@@ -162,31 +181,51 @@ public final class ClusterAdmin {
 
     /** The known damage to the files of this node. */
     public DamageReport damage() {
-        return Statuses.of(store().scrubStatus());
+        return Statuses.damage(stores());
     }
 
     /** Starts to read all files of this node and to verify their checksums, unless that is running. */
     public void startScrub(Caller caller) {
         caller.require(Permission.ADMIN);
         audit.done(caller, "scrub", "", null);
-        store().beginScrub();
+        stores().forEach(Store::beginScrub);
     }
 
-    /** Compares what the replicas hold; afterwards {@link #lastComparison} has the result. */
-    public void compare(Caller caller, Consumer<@Nullable ServiceException> callback) {
+    /** Compares the replicas of the root and of each shard; afterwards {@link #lastComparison} has the result. */
+    public void compare(Caller caller, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        served.replica().compare((digests, failure) -> callback.accept(of(failure)));
+        served.replica().compare((digests, failure) -> {
+            if (failure != null) {
+                callback.accept(of(failure));
+                return;
+            }
+            var _ = comparisons
+                    .compareAll(deadlineNanos)
+                    .whenComplete((_, trouble) -> callback.accept(
+                            trouble == null
+                                    ? null
+                                    : ServiceException.ofRead(
+                                            Objects.requireNonNullElse(trouble.getCause(), trouble))));
+        });
     }
 
     /** The result of the last comparison by this node; {@link ReplicaComparison#NONE} if there was none. */
     public ReplicaComparison lastComparison() {
         var digests = served.replica().lastCompared();
-        return digests == null ? ReplicaComparison.NONE : Statuses.of(digests);
+        return (digests == null ? ReplicaComparison.NONE : Statuses.of(digests)).with(comparisons.last());
     }
 
     private Store store() {
         try {
             return served.replica().store();
+        } catch (StoreException e) { // Such as a store that another one replaces.
+            throw ServiceException.of(e);
+        }
+    }
+
+    private List<Store> stores() {
+        try {
+            return served.replicas().stream().map(Replica::store).toList();
         } catch (StoreException e) { // Such as a store that another one replaces.
             throw ServiceException.of(e);
         }

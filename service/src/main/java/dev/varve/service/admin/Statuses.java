@@ -12,9 +12,12 @@ import dev.varve.protocol.UserStatus;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.storage.ScrubStatus;
+import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FileName;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -26,7 +29,7 @@ final class Statuses {
 
     private Statuses() {}
 
-    static ClusterStatus of(ClusterView view) {
+    static ClusterStatus of(ClusterView view, boolean sharded) {
         List<ClusterStatus.Certificate> certificates = view.members().stream()
                 .flatMap(member -> member.certificates().stream()
                         .map(each -> new ClusterStatus.Certificate(
@@ -40,7 +43,8 @@ final class Statuses {
                 view.level(),
                 ClusterLevel.oldestVersion(view.level()),
                 view.members().stream().map(Statuses::of).toList(),
-                certificates);
+                certificates,
+                sharded);
     }
 
     private static ClusterStatus.Member of(ClusterView.MemberView member) {
@@ -59,12 +63,26 @@ final class Statuses {
                 member.maxLevel());
     }
 
-    static DamageReport of(ScrubStatus scrub) {
-        List<DamageReport.Place> places = scrub.damages().stream()
-                .map(damage -> new DamageReport.Place(damage.file(), damage.offset(), damage.reason()))
-                .toList();
+    /** Sums up the stores of a node. A file of a shard is named by its path in the node's directory. */
+    static DamageReport damage(List<Store> stores) {
+        List<ScrubStatus> scrubs = new ArrayList<>();
+        List<DamageReport.Place> places = new ArrayList<>();
+        for (Store store : stores) {
+            int shard = store.state().shard();
+            String directory = shard == 0 ? "" : FileName.SHARDS + "/" + shard + "/";
+            scrubs.add(store.scrubStatus());
+            for (ScrubStatus.Damage damage : scrubs.getLast().damages()) {
+                places.add(new DamageReport.Place(directory + damage.file(), damage.offset(), damage.reason()));
+            }
+        }
         return new DamageReport(
-                scrub.running(), scrub.passes(), scrub.files(), scrub.bytes(), scrub.found(), scrub.repaired(), places);
+                scrubs.stream().anyMatch(ScrubStatus::running),
+                scrubs.stream().mapToLong(ScrubStatus::passes).sum(),
+                scrubs.stream().mapToLong(ScrubStatus::files).sum(),
+                scrubs.stream().mapToLong(ScrubStatus::bytes).sum(),
+                scrubs.stream().mapToLong(ScrubStatus::found).sum(),
+                scrubs.stream().mapToLong(ScrubStatus::repaired).sum(),
+                places);
     }
 
     static ReplicaComparison of(ReplicaDigests digests) {

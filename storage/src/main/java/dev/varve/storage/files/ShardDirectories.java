@@ -13,6 +13,7 @@ import dev.varve.storage.manifest.ManifestEdit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -80,6 +81,18 @@ public final class ShardDirectories {
             }
         }
         return shards.stream().sorted().toList();
+    }
+
+    /** Returns the directories of a node's replicas within {@code data}, by ascending ids. Changes nothing. */
+    public static List<Path> peek(FileSystem files, Path data) throws IOException {
+        Path directory = data.resolve(FileName.SHARDS);
+        return !files.isDirectory(directory)
+                ? List.of()
+                : files.list(directory).stream()
+                        .filter(name -> ID.matcher(name).matches())
+                        .sorted(Comparator.comparingLong(Long::parseLong))
+                        .map(name -> data.relativize(directory.resolve(name)))
+                        .toList();
     }
 
     /** Returns whether the node has a replica of a shard that may be opened. */

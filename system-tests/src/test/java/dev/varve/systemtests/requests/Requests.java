@@ -154,6 +154,7 @@ final class Requests {
             MONITOR GET /metrics
             MONITOR GET /v1/cluster
             MONITOR GET /v1/cluster/digests
+            MONITOR GET /v1/shards
             MONITOR GET /v1/admin/damage
             MONITOR GET /v1/admin/history?nodes=all&period=1d&after=$text
             MONITOR GET /v1/admin/slow?nodes=all
@@ -175,6 +176,11 @@ final class Requests {
             ADMIN DELETE /v1/cluster/members?id=$text
             ADMIN POST /v1/cluster/transfer-leadership?to=$text
             ADMIN POST /v1/cluster/compare
+            ADMIN POST /v1/shards/enable?replicas=$text
+            ADMIN POST /v1/shards/split?key=$key&shard=$text
+            ADMIN POST /v1/shards/move?shard=$text&from=$text&to=$text
+            ADMIN PUT /v1/shards/kept?prefix=$prefix
+            ADMIN DELETE /v1/shards/kept?prefix=$prefix
             ADMIN POST /v1/admin/scrub
             ADMIN PUT /v1/users/$text {"rights":[<{"read":"$key"}>]}
             ADMIN GET /v1/users

@@ -1,0 +1,210 @@
+package dev.varve.protocol;
+
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shards of a cluster: the answer of {@value Routes#SHARDS}. All lists are empty until shards are being enabled.
+ *
+ * @param replicas how many replicas a shard should have; 0 without shards
+ * @param shards in the order of their keys
+ * @param kept the prefixes inside which no shard is split
+ * @param jobs the running jobs, and the last ones that have ended, by their numbers
+ */
+public record ShardStatus(
+        int replicas, List<Shard> shards, List<ShownKey> kept, List<ShardJob> jobs, List<Node> nodes) {
+
+    public ShardStatus {
+        shards = List.copyOf(shards);
+        kept = List.copyOf(kept);
+        jobs = List.copyOf(jobs);
+        nodes = List.copyOf(nodes);
+    }
+
+    /**
+     * A range of keys.
+     *
+     * @param start its first key; null for the first shard
+     * @param end the first key of the next shard; null for the last one
+     * @param leader the node that leads it; null if none is known
+     * @param sizeBytes the size of the files of one replica
+     * @param liveBytes the part of these that is still needed, before compression
+     */
+    public record Shard(
+            int id,
+            @Nullable ShownKey start,
+            @Nullable ShownKey end,
+            @Nullable String leader,
+            long sizeBytes,
+            long liveBytes,
+            List<Replica> replicas) {
+
+        public Shard {
+            replicas = List.copyOf(replicas);
+        }
+
+        /** Returns the replica on a node, or null. */
+        public @Nullable Replica on(String node) {
+            return replicas.stream()
+                    .filter(replica -> replica.node.equals(node))
+                    .findFirst()
+                    .orElse(null);
+        }
+
+        /** Returns whether it has a leader, and no replica {@linkplain Replica#isLost is lost}. */
+        public boolean isWhole() {
+            return leader != null && replicas.stream().noneMatch(Replica::isLost);
+        }
+
+        private Shard shownIf(Predicate<byte[]> readable) {
+            return new Shard(
+                    id,
+                    start == null ? null : start.shownIf(readable),
+                    end == null ? null : end.shownIf(readable),
+                    leader,
+                    sizeBytes,
+                    liveBytes,
+                    replicas);
+        }
+
+        private void write(JsonWriter json) {
+            json.number("id", id);
+            json.object("start", start, (key, fields) -> key.write("key", fields));
+            json.object("end", end, (key, fields) -> key.write("key", fields));
+            json.text("leader", leader);
+            json.number("sizeBytes", sizeBytes);
+            json.number("liveBytes", liveBytes);
+            json.objects("replicas", replicas, Replica::write);
+        }
+
+        private static Shard read(JsonFields json) {
+            return new Shard(
+                    (int) json.number("id"),
+                    json.optionalObject("start", fields -> ShownKey.read("key", fields)),
+                    json.optionalObject("end", fields -> ShownKey.read("key", fields)),
+                    json.optionalText("leader"),
+                    json.number("sizeBytes"),
+                    json.number("liveBytes"),
+                    json.objects("replicas", Replica::read));
+        }
+    }
+
+    /**
+     * The copy of a shard on one node.
+     *
+     * @param state {@code leader}, {@code follower}, {@code behind}, {@code opening}, {@code fetching},
+     *     {@code joining}, {@code leaving}, {@code missing}, {@code failed} or {@code silent}
+     * @param lag how many committed entries it has not applied; -1 if that is unknown
+     * @param trouble what keeps it from taking its full part, or null
+     */
+    public record Replica(
+            String node,
+            String state,
+            long sizeBytes,
+            long lag,
+            @Nullable String trouble) {
+
+        private static final Set<String> LOST = Set.of("missing", "failed", "silent");
+
+        public boolean leads() {
+            return state.equals("leader");
+        }
+
+        /** Returns whether it votes, and is up to date. */
+        public boolean serves() {
+            return leads() || state.equals("follower");
+        }
+
+        /** Returns whether its node is silent, lacks it, or cannot run it. */
+        public boolean isLost() {
+            return LOST.contains(state);
+        }
+
+        private void write(JsonWriter json) {
+            json.text("node", node);
+            json.text("state", state);
+            json.number("sizeBytes", sizeBytes);
+            json.number("lag", lag);
+            json.text("trouble", trouble);
+        }
+
+        private static Replica read(JsonFields json) {
+            return new Replica(
+                    json.text("node"),
+                    json.text("state"),
+                    json.number("sizeBytes"),
+                    json.number("lag"),
+                    json.optionalText("trouble"));
+        }
+    }
+
+    /**
+     * A node of the cluster. The numbers are unknown unless it answers.
+     *
+     * @param replicas how many replicas of shards it has
+     * @param replicaLimit how many its memory allows
+     * @param roomBytes the free space of its disk that no replica reserves
+     */
+    public record Node(String name, boolean answers, int replicas, int replicaLimit, long roomBytes) {
+
+        private void write(JsonWriter json) {
+            json.text("id", name);
+            json.flag("answers", answers);
+            json.number("replicas", replicas);
+            json.number("replicaLimit", replicaLimit);
+            json.number("roomBytes", roomBytes);
+        }
+
+        private static Node read(JsonFields json) {
+            return new Node(
+                    json.text("id"),
+                    json.flag("answers"),
+                    (int) json.number("replicas"),
+                    (int) json.number("replicaLimit"),
+                    json.number("roomBytes"));
+        }
+    }
+
+    /** Returns the shard with an id, or null. */
+    public @Nullable Shard shard(int id) {
+        return shards.stream().filter(shard -> shard.id == id).findFirst().orElse(null);
+    }
+
+    /** Returns the job with a number, or null. */
+    public @Nullable ShardJob job(long number) {
+        return jobs.stream().filter(job -> job.number() == number).findFirst().orElse(null);
+    }
+
+    /** Hides the keys and prefixes that the user may not read; see {@link ShownKey#shownIf}. */
+    public ShardStatus shownIf(Predicate<byte[]> readable) {
+        return new ShardStatus(
+                replicas,
+                shards.stream().map(shard -> shard.shownIf(readable)).toList(),
+                kept.stream().map(prefix -> prefix.shownIf(readable)).toList(),
+                jobs.stream().map(job -> job.shownIf(readable)).toList(),
+                nodes);
+    }
+
+    public String toJson() {
+        return JsonWriter.line(json -> {
+            json.number("replicas", replicas);
+            json.objects("shards", shards, Shard::write);
+            json.objects("kept", kept, (prefix, fields) -> prefix.write("prefix", fields));
+            json.objects("jobs", jobs, ShardJob::write);
+            json.objects("nodes", nodes, Node::write);
+        });
+    }
+
+    /** Reads the answer of a server of any version. */
+    public static ShardStatus parse(String text) {
+        JsonFields json = JsonFields.parse(text);
+        return new ShardStatus(
+                (int) json.number("replicas"),
+                json.objects("shards", Shard::read),
+                json.objects("kept", fields -> ShownKey.read("prefix", fields)),
+                json.objects("jobs", ShardJob::read),
+                json.objects("nodes", Node::read));
+    }
+}

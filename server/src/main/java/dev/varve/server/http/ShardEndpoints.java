@@ -1,0 +1,123 @@
+package dev.varve.server.http;
+
+import static dev.varve.protocol.QueryParameters.FROM;
+import static dev.varve.protocol.QueryParameters.KEY;
+import static dev.varve.protocol.QueryParameters.KEY64;
+import static dev.varve.protocol.QueryParameters.PREFIX;
+import static dev.varve.protocol.QueryParameters.PREFIX64;
+import static dev.varve.protocol.QueryParameters.PREVIEW;
+import static dev.varve.protocol.QueryParameters.REPLICAS;
+import static dev.varve.protocol.QueryParameters.SHARD;
+import static dev.varve.protocol.QueryParameters.TIMEOUT;
+import static dev.varve.protocol.QueryParameters.TO;
+
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.Routes;
+import dev.varve.protocol.ShardJob;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.service.admin.ShardControl;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+
+/** The routes of {@code varve shards}. */
+final class ShardEndpoints {
+
+    static final List<Endpoint> ENDPOINTS = List.of(
+            Endpoint.read(Routes.SHARDS, Permission.MONITOR, OperationKind.OTHER, parameters -> ShardEndpoints::list)
+                    .only(TIMEOUT),
+            Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable).only(REPLICAS, PREVIEW, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
+                    .only(PREFIX, PREFIX64, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
+                    .only(PREFIX, PREFIX64, TIMEOUT));
+
+    private static final int REPLICAS_DEFAULT = 3;
+
+    /** The memory for a list: its jobs, the reports on each shard, and each kept prefix. */
+    private static final long LIST_BYTES = 64 << 10;
+
+    private static final long SHARD_BYTES = 8 << 10;
+    private static final long PREFIX_BYTES = 1 << 10;
+
+    private ShardEndpoints() {}
+
+    private static void list(HttpConnection connection, Request request, byte[] body) {
+        ShardControl shards = connection.server().admin().shards();
+        ReportAnswer.send(
+                connection,
+                request,
+                LIST_BYTES + SHARD_BYTES * shards.count() + PREFIX_BYTES * shards.keptCount(),
+                () -> shards.list(request.caller()).thenApply(status -> AnswerWriter.utf8(status.toJson())));
+    }
+
+    private static Endpoint.Handler enable(Parameters parameters) {
+        String text = parameters.optionalText(REPLICAS);
+        int replicas = text == null ? REPLICAS_DEFAULT : number(REPLICAS, text);
+        boolean preview = parameters.flag(PREVIEW);
+        return job((shards, request) -> shards.enable(request.caller(), replicas, preview, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler split(Parameters parameters) {
+        byte[] key = parameters.boundary(KEY, KEY64);
+        String text = parameters.optionalText(SHARD);
+        Integer shard = text == null ? null : number(SHARD, text);
+        return job((shards, request) -> shards.split(request.caller(), key, shard, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler move(Parameters parameters) {
+        int shard = number(SHARD, parameters.text(SHARD));
+        String from = parameters.optionalText(FROM);
+        String to = parameters.optionalText(TO);
+        return job((shards, request) -> shards.move(request.caller(), shard, from, to, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler keep(Parameters parameters, boolean kept) {
+        byte[] given = parameters.boundary(PREFIX, PREFIX64);
+        byte[] prefix = given == null ? parameters.query().required(PREFIX) : given;
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                connection.server().admin().shards().keep(request.caller(), prefix, kept, request.deadlineNanos()),
+                done -> connection.noContent(request));
+    }
+
+    private static int number(String name, String text) {
+        Long number = ParameterText.number(text);
+        if (number == null || number < 0 || number > Integer.MAX_VALUE) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_PARAMETER,
+                    "The query parameter \"" + name + "\" is not a small whole number.",
+                    "Give a number such as " + name + "=3.");
+        }
+        return number.intValue();
+    }
+
+    private static Endpoint.Handler job(BiFunction<ShardControl, Request, CompletableFuture<ShardJob>> begin) {
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                begin.apply(connection.server().admin().shards(), request),
+                job -> connection.json(request, AnswerWriter.utf8(job.toJson())));
+    }
+
+    private static <T> void await(
+            HttpConnection connection, Request request, CompletableFuture<T> change, Consumer<T> answer) {
+        Executor suspended = connection.suspend(Problems.shardChangeUnknown());
+        var _ = change.whenComplete((result, failure) -> suspended.execute(() -> {
+            if (failure == null) {
+                answer.accept(result);
+            } else {
+                connection.fail(request, Problems.ofShardChange(ServiceException.ofRead(failure)));
+            }
+        }));
+    }
+}

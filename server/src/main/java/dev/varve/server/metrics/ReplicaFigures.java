@@ -1,0 +1,38 @@
+package dev.varve.server.metrics;
+
+import dev.varve.commands.SequencerStats;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.Replica;
+import dev.varve.storage.Health;
+import dev.varve.storage.KeyCacheStats;
+import dev.varve.storage.ScrubStatus;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreStats;
+
+/**
+ * What one replica counts and holds, at one moment.
+ *
+ * @param shard 0 for the root, and without shards
+ */
+record ReplicaFigures(
+        int shard,
+        boolean takesWrites,
+        StoreStats store,
+        KeyCacheStats keys,
+        ScrubStatus scrub,
+        SequencerStats sequencer,
+        ClusterView.CatchUp catchUp) {
+
+    /** May wait for the disk. */
+    static ReplicaFigures of(Replica replica) {
+        Store store = replica.store();
+        return new ReplicaFigures(
+                store.state().shard(),
+                store.health().state() == Health.State.OK,
+                store.stats(),
+                store.reader().keyCache(),
+                store.scrubStatus(),
+                replica.sequencerStats(),
+                replica.catchUp());
+    }
+}

@@ -1,0 +1,199 @@
+package dev.varve.service.admin;
+
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShownKey;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.ShardList;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists and changes the shards for a client. No call blocks. A call throws a {@link ServiceException} if a right is
+ * missing; the future of a change fails with one, on any thread. A job is answered when it has begun. Thread-safe.
+ */
+public final class ShardControl {
+
+    private final Shards shards;
+    private final AuditLog audit;
+
+    ShardControl(Shards shards, AuditLog audit) {
+        this.shards = shards;
+        this.audit = audit;
+    }
+
+    /** Returns how many shards this node knows; 0 if the cluster has none. */
+    public int count() {
+        return shards.map().shards().size();
+    }
+
+    /** Returns how many prefixes are kept. */
+    public int keptCount() {
+        return shards.map().catalogue().keptPrefixes().size();
+    }
+
+    /** Asks all nodes for their replicas. A boundary can be a user's key, so only its readers see it. */
+    public CompletableFuture<ShardStatus> list(Caller caller) {
+        caller.require(Permission.MONITOR);
+        return shards.admin().list().thenApply(list -> of(list).shownIf(caller.current()::mayReadUnder));
+    }
+
+    /** Enables shards, if the caller accepts a preview. Otherwise one stray request could end the backups. */
+    public CompletableFuture<ShardJob> enable(Caller caller, int replicas, boolean preview, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return job(
+                caller,
+                "shards-enable",
+                replicas + " replicas",
+                preview
+                        ? shards.admin().enable(replicas, caller.sender(), deadlineNanos)
+                        : invalid("shards are a preview: backups end, and shards cannot be disabled again. To accept"
+                                + " that, add preview=true"));
+    }
+
+    /** Splits at a key, or a shard near its middle. Exactly one of them must be given. */
+    public CompletableFuture<ShardJob> split(
+            Caller caller, byte @Nullable [] key, @Nullable Integer shard, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        CompletableFuture<Job> begun;
+        if (key != null && shard == null) {
+            begun = shards.admin().splitAt(key, caller.sender(), deadlineNanos);
+        } else if (key == null && shard != null) {
+            begun = shards.admin().split(shard, caller.sender(), deadlineNanos);
+        } else {
+            begun = invalid("a split needs either a key or a shard");
+        }
+        return job(caller, "shards-split", key != null ? "at " + ShownKey.shortened(key) : "shard " + shard, begun);
+    }
+
+    /**
+     * Moves the replica of a shard.
+     *
+     * @param from null to add a replica
+     * @param to null to remove one
+     */
+    public CompletableFuture<ShardJob> move(
+            Caller caller, int shard, @Nullable String from, @Nullable String to, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return job(
+                caller,
+                "shards-move",
+                "shard " + shard + (from == null ? "" : " from " + from) + (to == null ? "" : " to " + to),
+                shards.admin().move(shard, from, to, caller.sender(), deadlineNanos));
+    }
+
+    /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */
+    public CompletableFuture<Boolean> keep(Caller caller, byte[] prefix, boolean kept, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return audited(
+                caller,
+                kept ? "shards-keep" : "shards-keep-stop",
+                ShownKey.shortened(prefix).toString(),
+                kept
+                        ? shards.admin().keep(prefix, caller.sender(), deadlineNanos)
+                        : shards.admin().unkeep(prefix, caller.sender(), deadlineNanos),
+                done -> kept);
+    }
+
+    private static CompletableFuture<Job> invalid(String message) {
+        return CompletableFuture.failedFuture(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, message));
+    }
+
+    private CompletableFuture<ShardJob> job(Caller caller, String action, String target, CompletableFuture<Job> begun) {
+        return audited(caller, action, target, begun, job -> of(job, 0, 0, ""));
+    }
+
+    private <T extends @Nullable Object, R> CompletableFuture<R> audited(
+            Caller caller, String action, String target, CompletableFuture<T> change, Function<T, R> answer) {
+        CompletableFuture<R> result = new CompletableFuture<>();
+        var _ = change.thenApply(answer).whenComplete((value, failure) -> {
+            ServiceException known = failure == null
+                    ? null
+                    : ServiceException.ofRead(
+                            failure instanceof CompletionException
+                                    ? Objects.requireNonNullElse(failure.getCause(), failure)
+                                    : failure);
+            audit.done(caller, action, target, known);
+            var _ = known == null ? result.complete(value) : result.completeExceptionally(known);
+        });
+        return result;
+    }
+
+    // ---- Records for clients ----
+
+    private static ShardStatus of(ShardList list) {
+        return new ShardStatus(
+                list.replicas(),
+                list.shards().stream().map(ShardControl::of).toList(),
+                list.keptPrefixes().stream().map(ShownKey::shortened).toList(),
+                list.jobs().stream()
+                        .map(each -> of(each.job(), each.doneBytes(), each.totalBytes(), each.waiting()))
+                        .toList(),
+                list.nodes().stream()
+                        .map(node -> new ShardStatus.Node(
+                                node.name(), node.answers(), node.replicas(), node.replicaLimit(), node.roomBytes()))
+                        .toList());
+    }
+
+    private static ShardStatus.Shard of(ShardList.Shard shard) {
+        return new ShardStatus.Shard(
+                shard.id(),
+                shown(shard.range().start()),
+                shown(shard.range().end()),
+                shard.leader(),
+                shard.sizeBytes(),
+                shard.liveBytes(),
+                shard.replicas().stream()
+                        .map(replica -> new ShardStatus.Replica(
+                                replica.node(),
+                                label(replica.state()),
+                                replica.sizeBytes(),
+                                replica.lag(),
+                                unlessEmpty(replica.trouble())))
+                        .toList());
+    }
+
+    private static ShardJob of(Job job, long doneBytes, long totalBytes, String waiting) {
+        return new ShardJob(
+                job.number(),
+                label(job.kind()),
+                label(job.step()),
+                job.shard(),
+                job.child() == 0 ? null : job.child(),
+                shown(job.key()),
+                job.from(),
+                job.to(),
+                time(job.startedMicros()),
+                job.isRunning() ? null : time(job.endedMicros()),
+                doneBytes,
+                totalBytes,
+                unlessEmpty(job.isRunning() ? waiting : job.note()));
+    }
+
+    private static @Nullable ShownKey shown(byte @Nullable [] key) {
+        return key == null || key.length == 0 ? null : ShownKey.shortened(key);
+    }
+
+    private static String label(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT);
+    }
+
+    private static @Nullable String unlessEmpty(String text) {
+        return text.isEmpty() ? null : text;
+    }
+
+    private static Instant time(long micros) {
+        return Instant.EPOCH.plus(micros, ChronoUnit.MICROS).truncatedTo(ChronoUnit.MILLIS);
+    }
+}
