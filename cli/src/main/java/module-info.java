@@ -67,6 +67,8 @@ module dev.varve.cli {
             info.picocli;
     opens dev.varve.cli.server to
             info.picocli;
+    opens dev.varve.cli.shards to
+            info.picocli;
     opens dev.varve.cli.shell to
             info.picocli;
     opens dev.varve.cli.status to

@@ -107,7 +107,7 @@ public record Console(
     }
 
     /** Asks the person at standard input, and returns whether the answer is yes. */
-    boolean confirm(String question) throws IOException {
+    public boolean confirm(String question) throws IOException {
         err.print(question + " [y/N] ");
         err.flush();
         String answer = readLine(in);

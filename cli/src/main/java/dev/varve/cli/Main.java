@@ -14,6 +14,7 @@ import dev.varve.cli.inspect.InspectCommand;
 import dev.varve.cli.inspect.VerifyCommand;
 import dev.varve.cli.server.ServeCommand;
 import dev.varve.cli.server.StopSignal;
+import dev.varve.cli.shards.ShardsCommand;
 import dev.varve.cli.shell.Program;
 import dev.varve.cli.shell.ShellCommand;
 import dev.varve.cli.status.ScrubCommand;
@@ -101,6 +102,7 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("events", EventsCommand::new);
         COMMANDS.put("du", DuCommand::new);
         COMMANDS.put("cluster", ClusterCommand::with);
+        COMMANDS.put("shards", ShardsCommand::with);
         COMMANDS.put("user", UserCommand::with);
         COMMANDS.put("whoami", WhoamiCommand::new);
         COMMANDS.put("secret", SecretCommand::new);

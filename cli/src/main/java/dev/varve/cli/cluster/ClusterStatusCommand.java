@@ -5,13 +5,18 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
+import dev.varve.cli.insight.Figures;
+import dev.varve.cli.shards.ShardClient;
+import dev.varve.cli.shards.ShardText;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Routes;
+import dev.varve.protocol.ShardStatus;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -23,6 +28,7 @@ import picocli.CommandLine.Mixin;
             "The information comes from the first server of --url that answers. -o json prints the answer"
                     + " of /v1/cluster.",
             "Exit code 1: there is no leader, a node is not reachable or not a member yet, or a certificate has expired."
+                    + " With shards also if one has no leader, or a replica is lost."
         })
 public final class ClusterStatusCommand implements Callable<Integer> {
 
@@ -42,17 +48,24 @@ public final class ClusterStatusCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         String page;
         String scheme;
+        ClusterStatus status;
+        ShardStatus shards;
         try (VarveClient client = connection.connect()) {
             scheme = client.servers().getFirst().getScheme();
             page = ConnectionOptions.page(client, Routes.CLUSTER);
+            status = ClusterStatus.parse(page);
+            shards = status.sharded() ? ShardStatus.parse(ShardClient.page(client)) : null;
         }
-        ClusterStatus status = ClusterStatus.parse(page);
         if (output.format() == OutputFormat.TABLE) {
             print(status, scheme);
+            if (shards != null) {
+                print(shards);
+            }
         } else {
             console.println(page.strip());
         }
-        return isWhole(status) && expired(status).isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+        boolean wholeShards = shards == null || shards.shards().stream().allMatch(ShardStatus.Shard::isWhole);
+        return isWhole(status) && wholeShards && expired(status).isEmpty() ? ExitCode.OK : ExitCode.FAILED;
     }
 
     /** Returns whether there is a leader, and all nodes are reachable members. */
@@ -104,6 +117,30 @@ public final class ClusterStatusCommand implements Callable<Integer> {
         }
         if (status.leader() == null) {
             console.println("  there is no leader");
+        }
+    }
+
+    private void print(ShardStatus shards) throws IOException {
+        console.println(Figures.counted(shards.shards().size(), "shard")
+                + "; the lines above describe the root, which has the members and the users");
+        for (ShardStatus.Node node : shards.nodes()) {
+            List<ShardStatus.Replica> replicas = shards.shards().stream()
+                    .flatMap(shard -> Stream.ofNullable(shard.on(node.name())))
+                    .toList();
+            if (node.answers()) {
+                console.println(String.format(
+                        Locale.ROOT,
+                        "  %-12s %s, leads %d, %,d behind",
+                        node.name(),
+                        Figures.counted(replicas.size(), "replica"),
+                        replicas.stream().filter(ShardStatus.Replica::leads).count(),
+                        replicas.stream()
+                                .mapToLong(replica -> Math.max(0, replica.lag()))
+                                .sum()));
+            }
+        }
+        for (String problem : ShardText.problems(shards)) {
+            console.println("  " + problem);
         }
     }
 }

@@ -54,15 +54,18 @@ public final class ClusterVerifyCommand implements Callable<Integer> {
         }
         ReplicaComparison digests = ReplicaComparison.parse(page);
         if (output.format() == OutputFormat.TABLE) {
-            print(digests);
+            print(digests.shards().isEmpty() ? "" : "the root, ", digests);
+            for (ReplicaComparison.Shard shard : digests.shards()) {
+                print("shard " + shard.id() + ", ", shard.comparison());
+            }
         } else {
             console.println(page.strip());
         }
         return Boolean.TRUE.equals(digests.equal()) ? ExitCode.OK : ExitCode.FAILED;
     }
 
-    private void print(ReplicaComparison digests) throws IOException {
-        console.println("as of revision " + Objects.toString(digests.revision(), "unknown"));
+    private void print(String group, ReplicaComparison digests) throws IOException {
+        console.println(group + "as of revision " + Objects.toString(digests.revision(), "unknown"));
         for (ReplicaComparison.Replica replica : digests.replicas()) {
             console.println(String.format(
                     Locale.ROOT,

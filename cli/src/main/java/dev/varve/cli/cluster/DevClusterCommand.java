@@ -1,10 +1,14 @@
 package dev.varve.cli.cluster;
 
+import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Usage;
+import dev.varve.cli.shards.ShardClient;
+import dev.varve.cli.shards.TrialShards;
+import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Routes;
@@ -85,6 +89,13 @@ public final class DevClusterCommand implements Callable<Integer> {
             description = "Also serve Redis clients, from this port on. Without a value: ${FALLBACK-VALUE}.")
     private @Nullable Integer respPort;
 
+    @Option(
+            names = "--shards",
+            paramLabel = "N",
+            description = "Divide the keys into 1 to 12 shards by their first letter (a preview). Each shard lies on"
+                    + " three nodes. The data keep their shards for good, and cannot be backed up.")
+    private @Nullable Integer shards;
+
     public DevClusterCommand(Console console) {
         this.console = console;
     }
@@ -92,6 +103,12 @@ public final class DevClusterCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Usage.unlessWithin("--nodes", nodes, 1, NODES_MAX, Object::toString);
+        if (shards != null) {
+            Usage.unlessWithin("--shards", shards, 1, TrialShards.SHARDS_MAX, Object::toString);
+            if (nodes < TrialShards.REPLICAS) {
+                throw new Usage("--shards needs --nodes " + TrialShards.REPLICAS + " or more.");
+            }
+        }
         checkPorts("--http-port", httpPort);
         checkPorts("--raft-port", raftPort);
         if (respPort != null) {
@@ -110,9 +127,16 @@ public final class DevClusterCommand implements Callable<Integer> {
                     return ExitCode.OK;
                 }
             }
+            List<String> ofShards = shards == null ? List.of() : arrangeShards(shards, stop);
+            if (stop.getCount() == 0) {
+                return ExitCode.OK;
+            }
             for (Map.Entry<Integer, Process> each : running.entrySet()) {
                 console.println("n" + each.getKey() + "      http://" + HOST + (httpPort + each.getKey() - 1) + "  pid "
                         + each.getValue().pid());
+            }
+            for (String line : ofShards) {
+                console.println(line);
             }
             console.println("data    " + data.toAbsolutePath().normalize());
             console.println("use     export VARVE_URL=" + urls());
@@ -129,6 +153,21 @@ public final class DevClusterCommand implements Callable<Integer> {
         }
         console.say("Stopped.");
         return ExitCode.OK;
+    }
+
+    /** Returns a line for each shard; none if the command is told to stop meanwhile. */
+    private List<String> arrangeShards(int count, CountDownLatch stop) throws IOException {
+        ConnectionOptions connection = new ConnectionOptions(console.environment());
+        // A change is refused until all replicas have caught up, which takes a while on a busy machine.
+        ClientOptions patient = ClientOptions.defaults().withRetryFor(connection.timeout());
+        try (VarveClient client = connection.connect(urls(), patient)) {
+            return TrialShards.arrange(new ShardClient(client, console, connection.timeout(), stop), count);
+        } catch (IOException | Failure | VarveException e) {
+            if (stop.getCount() == 0) {
+                return List.of();
+            }
+            throw e;
+        }
     }
 
     /** A node whose port is taken ends at once, but the others may wait for it, and would be blamed. */

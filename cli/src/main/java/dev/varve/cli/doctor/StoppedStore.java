@@ -2,6 +2,7 @@ package dev.varve.cli.doctor;
 
 import dev.varve.protocol.DamageReport;
 import dev.varve.server.Checkup.StoredData;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -33,16 +34,31 @@ final class StoppedStore {
         if (!files.isDirectory(directory)) {
             return StoredData.NONE;
         }
-        StoredData first = look(files, directory);
+        StoredData first = lookAtAll(files, directory);
         if (first.damage().isEmpty()) {
             return first;
         }
         // A server may run after all, and replace files between two reads. Real damage is there both times.
-        StoredData second = look(files, directory);
+        StoredData second = lookAtAll(files, directory);
         return new StoredData(
                 second.exists(),
                 second.sizeBytes(),
                 second.damage().stream().filter(first.damage()::contains).toList());
+    }
+
+    /** Looks at the store of a directory, and at its shards. */
+    private static StoredData lookAtAll(FileSystem files, Path directory) throws IOException {
+        StoredData root = look(files, directory);
+        long sizeBytes = root.sizeBytes();
+        List<DamageReport.Place> damage = new ArrayList<>(root.damage());
+        for (Path shard : ShardDirectories.peek(files, directory)) {
+            StoredData replica = look(files, directory.resolve(shard));
+            sizeBytes += replica.sizeBytes();
+            replica.damage()
+                    .forEach(place -> damage.add(
+                            new DamageReport.Place(shard + "/" + place.file(), place.offset(), place.reason())));
+        }
+        return new StoredData(root.exists(), sizeBytes, damage);
     }
 
     private static StoredData look(FileSystem files, Path directory) throws IOException {

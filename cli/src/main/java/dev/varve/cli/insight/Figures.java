@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.Locale;
 
 /** Numbers and keys as the tables show them. NaN is an unknown number, and is shown as a dash. */
-final class Figures {
+public final class Figures {
 
     static final String UNKNOWN = "-";
 
@@ -58,11 +58,11 @@ final class Figures {
     }
 
     /** Returns a number with its noun, such as "1 key" or "1,200 keys". */
-    static String counted(long count, String noun) {
+    public static String counted(long count, String noun) {
         return format("%,d ", count) + noun + (count == 1 ? "" : "s");
     }
 
-    static String key(ShownKey key) {
+    public static String key(ShownKey key) {
         return key.isHidden() ? "(hidden)" : Printable.of(key.bytes()) + (key.isCut() ? "..." : "");
     }
 

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Aligns rows below their titles. The last column is not padded, so it suits keys of any length. */
-final class Table {
+public final class Table {
 
     private static final int GAP = 2;
 
@@ -13,12 +13,12 @@ final class Table {
     private final List<List<String>> rows = new ArrayList<>();
 
     /** Adds columns that are aligned left. */
-    Table texts(String... names) {
+    public Table texts(String... names) {
         return columns(false, names);
     }
 
     /** Adds columns that are aligned right. */
-    Table numbers(String... names) {
+    public Table numbers(String... names) {
         return columns(true, names);
     }
 
@@ -31,12 +31,12 @@ final class Table {
     }
 
     /** @param cells one for each column, without control characters */
-    void add(String... cells) {
+    public void add(String... cells) {
         rows.add(List.of(cells));
     }
 
     /** Returns the titles and the rows. */
-    List<String> lines() {
+    public List<String> lines() {
         return lines(Integer.MAX_VALUE);
     }
 

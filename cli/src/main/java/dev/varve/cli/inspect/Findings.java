@@ -2,6 +2,7 @@ package dev.varve.cli.inspect;
 
 import dev.varve.storage.format.CorruptionException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -29,10 +30,18 @@ final class Findings {
     private final List<String> notes = new ArrayList<>();
     private long damageCount;
 
+    /** The directory of the store that is being verified, as a prefix of its files' names. */
+    private String directory = "";
+
+    /** Names the files of later findings by their path in the node's directory. */
+    void enter(Path store) {
+        directory = store + "/";
+    }
+
     void damage(String file, long offset, String reason) {
         damageCount++;
         if (damages.size() < DAMAGES_MAX) {
-            damages.add(new Damage(file, offset, reason));
+            damages.add(new Damage(directory + file, offset, reason));
         }
     }
 
@@ -45,9 +54,9 @@ final class Findings {
         damage(file, 0, "it cannot be read: " + (e.getMessage() == null ? e : e.getMessage()));
     }
 
-    /** Something worth knowing that is no damage. */
+    /** Something worth knowing that is no damage. The text begins with the name of a file. */
     void note(String text) {
-        notes.add(text);
+        notes.add(directory + text);
     }
 
     /** The damaged places, at most a thousand. */

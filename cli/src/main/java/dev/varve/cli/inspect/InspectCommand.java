@@ -6,6 +6,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
@@ -80,6 +81,13 @@ public final class InspectCommand implements Callable<Integer> {
         if (Files.isDirectory(path)) {
             try (StoreFiles store = StoreFiles.open(path)) {
                 showState(store.manifestName(), store.scanManifest());
+                for (Path shard : ShardDirectories.peek(store.files(), path)) {
+                    console.println("");
+                    console.println("directory " + shard);
+                    try (StoreFiles replica = StoreFiles.open(path.resolve(shard))) {
+                        showState(replica.manifestName(), replica.scanManifest());
+                    }
+                }
             }
             return ExitCode.OK;
         }

@@ -47,6 +47,19 @@ final class Verification implements AutoCloseable {
         long rangeTombstones;
         long pointers;
         long bytes;
+
+        void add(Counts other) {
+            segments += other.segments;
+            valueSegments += other.valueSegments;
+            values += other.values;
+            records += other.records;
+            writes += other.writes;
+            tables += other.tables;
+            entries += other.entries;
+            rangeTombstones += other.rangeTombstones;
+            pointers += other.pointers;
+            bytes += other.bytes;
+        }
     }
 
     /** Where a segment's records end, and how. */

@@ -2,10 +2,13 @@ package dev.varve.cli.inspect;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
+import dev.varve.cli.insight.Figures;
 import dev.varve.client.EntryJson;
+import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -17,6 +20,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -30,8 +34,8 @@ import tools.jackson.core.ObjectWriteContext;
         name = "verify",
         description = {
             "Verifies all files of a store that no server has open.",
-            "This covers every checksum, the order of the log, and the value that each pointer names. Nothing"
-                    + " is changed. -o raw prints only the damaged places.",
+            "This covers every checksum, the order of the log, and the value that each pointer names, also in the"
+                    + " shards of a node. Nothing is changed. -o raw prints only the damaged places.",
             "Exit code 1: the store is damaged. Each place is named by file and offset."
         })
 public final class VerifyCommand implements Callable<Integer> {
@@ -52,19 +56,21 @@ public final class VerifyCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Findings findings = new Findings();
         Verification.Counts counts = new Verification.Counts();
-        try (StoreFiles store = StoreFiles.open(directory)) {
-            Manifest.Scan manifest = store.scanManifest();
-            try (Progress progress =
-                            Progress.start(console, "verify", bytes(store, manifest.state()), " MiB", 1 << 20);
-                    Verification verification = new Verification(store, findings, progress::step)) {
-                counts = verification.run(manifest);
+        List<Path> shards;
+        try (StoreFiles root = StoreFiles.open(directory)) { // Its lock keeps a server from starting.
+            verify(root, "verify", counts, findings);
+            shards = ShardDirectories.peek(root.files(), directory);
+            for (Path shard : shards) {
+                findings.enter(shard);
+                try (StoreFiles store = StoreFiles.open(directory.resolve(shard))) {
+                    verify(store, "verify " + shard, counts, findings);
+                } catch (Failure e) {
+                    findings.damage("", 0, String.valueOf(e.getMessage()));
+                }
             }
-        } catch (CorruptionException e) {
-            // The manifest itself: without it nobody knows which files there should be.
-            findings.damage(e);
         }
         switch (output.format()) {
-            case TABLE -> printTable(counts, findings);
+            case TABLE -> printTable(counts, findings, shards.size());
             case JSON -> console.println(json(counts, findings));
             case RAW -> {
                 for (Findings.Damage damage : findings.damages()) {
@@ -73,6 +79,20 @@ public final class VerifyCommand implements Callable<Integer> {
             }
         }
         return findings.damageCount() == 0 ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    private void verify(StoreFiles store, String task, Verification.Counts counts, Findings findings)
+            throws IOException {
+        try {
+            Manifest.Scan manifest = store.scanManifest();
+            try (Progress progress = Progress.start(console, task, bytes(store, manifest.state()), " MiB", 1 << 20);
+                    Verification verification = new Verification(store, findings, progress::step)) {
+                counts.add(verification.run(manifest));
+            }
+        } catch (CorruptionException e) {
+            // The manifest itself: without it nobody knows which files there should be.
+            findings.damage(e);
+        }
     }
 
     private static long bytes(StoreFiles store, ManifestState state) throws IOException {
@@ -89,7 +109,10 @@ public final class VerifyCommand implements Callable<Integer> {
         return bytes;
     }
 
-    private void printTable(Verification.Counts counts, Findings findings) throws IOException {
+    private void printTable(Verification.Counts counts, Findings findings, int shards) throws IOException {
+        if (shards > 0) {
+            console.println("stores   the root and " + Figures.counted(shards, "shard"));
+        }
         console.println(String.format(
                 Locale.ROOT,
                 "log      %,d segments, %,d records, %,d writes",

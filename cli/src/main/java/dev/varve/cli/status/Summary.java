@@ -24,6 +24,7 @@ final class Summary {
         Summary summary = new Summary(samples);
         summary.requests();
         summary.store();
+        summary.shards();
         summary.damage();
         summary.syncs();
         summary.memory();
@@ -74,6 +75,18 @@ final class Summary {
                     size("varve_moved_bytes_total"),
                     value("varve_value_segments"),
                     size("varve_value_bytes"));
+        }
+    }
+
+    private void shards() {
+        if (samples.sum("varve_shards").isPresent()) {
+            line(
+                    "%-10s %.0f in the cluster; %.0f replicas here, of which %.0f lead and %.0f have no leader",
+                    "shards",
+                    value("varve_shards"),
+                    value("varve_shard_replicas"),
+                    value("varve_shard_leaders"),
+                    value("varve_shard_replicas_without_leader"));
         }
     }
 

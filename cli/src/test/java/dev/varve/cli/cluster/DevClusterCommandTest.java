@@ -66,6 +66,14 @@ class DevClusterCommandTest {
         assertThat(shell.err()).contains("--raft-port");
     }
 
+    @Test
+    void shardsNeedThreeNodesAndAFewLetters() {
+        assertThat(start(FREE, FREE + 10, "--nodes=2", "--shards=2")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("--nodes 3");
+        assertThat(start(FREE, FREE + 10, "--shards=13")).isEqualTo(ExitCode.USAGE);
+        assertThat(directory.resolve("data")).doesNotExist();
+    }
+
     /** A machine on which a minute passes between two looks. */
     @Test
     void nodesThatLiveAreWaitedForHoweverLongTheyTake() throws Exception {

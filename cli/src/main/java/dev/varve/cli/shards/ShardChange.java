@@ -1,0 +1,193 @@
+package dev.varve.cli.shards;
+
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
+import dev.varve.cli.KeyOptions;
+import dev.varve.cli.OutputFormat;
+import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Printable;
+import dev.varve.cli.Usage;
+import dev.varve.client.VarveClient;
+import dev.varve.protocol.ShardStatus;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** A command that begins a job, follows it, and prints the shards that it has changed. */
+abstract sealed class ShardChange implements Callable<Integer> {
+
+    private static final String OUTPUT = "-o json prints the ended job.";
+
+    final Console console;
+
+    @Mixin
+    private ConnectionOptions connection = new ConnectionOptions();
+
+    @Mixin
+    private OutputOptions output = new OutputOptions();
+
+    private ShardChange(Console console) {
+        this.console = console;
+    }
+
+    interface Change {
+        ShardClient.Result make(ShardClient shards) throws IOException;
+    }
+
+    int run(Change change) throws IOException {
+        ShardClient.Result result;
+        try (VarveClient client = connection.connect()) {
+            result = change.make(new ShardClient(client, console, connection.timeout()));
+        }
+        if (output.format() != OutputFormat.TABLE) {
+            console.println(Printable.json(result.job().toJson().strip()));
+            return ExitCode.OK;
+        }
+        ShardStatus.Shard parent = result.status().shard(result.job().shard());
+        if (parent != null && result.job().child() != null) {
+            console.println(ShardText.sentence(parent));
+        }
+        console.println(ShardText.sentence(result.shard()));
+        return ExitCode.OK;
+    }
+
+    /** Enables shards. */
+    @Command(
+            name = "enable",
+            description = {
+                "Turns a running cluster into one with shards, for good.",
+                "All keys are in shard 1 at first. This version cannot back up a cluster with shards. The command"
+                        + " asks before it changes anything. Read docs/operations/shards.md first.",
+                OUTPUT
+            })
+    static final class Enable extends ShardChange {
+
+        @Option(
+                names = "--replicas",
+                paramLabel = "N",
+                defaultValue = "3",
+                description = "The number of nodes that hold each shard: 3 or 5. Default: ${DEFAULT-VALUE}.")
+        private int replicas;
+
+        @Option(names = "--preview", description = "Accept that shards are a preview. This option is required.")
+        private boolean preview;
+
+        @Option(names = "--yes", description = "Do not ask before shards are enabled.")
+        private boolean yes;
+
+        Enable(Console console) {
+            super(console);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            if (replicas != 3 && replicas != 5) {
+                throw new Usage("--replicas is " + replicas + ", but must be 3 or 5.");
+            }
+            if (!preview) {
+                throw new Usage("Shards are a preview: backups end, and shards cannot be disabled again. To accept"
+                        + " that, add --preview. Nothing was changed.");
+            }
+            if (!yes && !console.canAsk()) {
+                throw new Usage("Nobody can confirm this, because standard input is not a terminal. If you mean it, add"
+                        + " --yes. Nothing was changed.");
+            }
+            return run(this::enable);
+        }
+
+        private ShardClient.Result enable(ShardClient shards) throws IOException {
+            if (!shards.status().shards().isEmpty()) {
+                throw new Failure("The cluster has shards already. 'varve shards list' shows them.");
+            }
+            console.say("Warning: backups end. A cluster with shards refuses 'varve backup create' and 'varve backup"
+                    + " run'. Earlier backups stay restorable.");
+            console.say("Warning: this cannot be undone, and versions before 0.4.0 cannot open the data afterwards.");
+            if (!yes && !console.confirm("Enable shards?")) {
+                throw new Failure("Nothing was changed.");
+            }
+            return shards.enable(replicas);
+        }
+    }
+
+    /** Splits a shard. */
+    @Command(
+            name = "split",
+            description = {
+                "Splits a shard in two, and waits for that.",
+                "The new shard gets the keys from KEY on, and stays on the same nodes. Requests go on.",
+                OUTPUT
+            })
+    static final class Split extends ShardChange {
+
+        @Mixin
+        private KeyOptions keys = new KeyOptions();
+
+        @Parameters(
+                paramLabel = "KEY",
+                arity = "0..1",
+                description = "The first key of the new shard. It need not exist.")
+        private @Nullable String key;
+
+        @Option(
+                names = "--shard",
+                paramLabel = "ID",
+                description = "Split this shard near its middle, instead of at KEY.")
+        private @Nullable Integer shard;
+
+        Split(Console console) {
+            super(console);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            Integer id = shard;
+            if (key != null && id == null) {
+                byte[] first = keys.decode(key);
+                return run(shards -> shards.splitAt(first));
+            }
+            if (key == null && id != null) {
+                return run(shards -> shards.split(id));
+            }
+            throw new Usage("Give either KEY or --shard.");
+        }
+    }
+
+    /** Moves a replica. */
+    @Command(
+            name = "move",
+            description = {
+                "Moves the replica of a shard from one node to another, and waits for that.",
+                "Requests go on. The source need not run. Without --from a replica is added, and without --to one is"
+                        + " removed.",
+                OUTPUT
+            })
+    static final class Move extends ShardChange {
+
+        @Parameters(paramLabel = "SHARD", description = "The id of the shard, as 'varve shards list' shows it.")
+        private int shard;
+
+        @Option(names = "--from", paramLabel = "NODE", description = "The node that has the replica.")
+        private @Nullable String from;
+
+        @Option(names = "--to", paramLabel = "NODE", description = "The node that gets the replica.")
+        private @Nullable String to;
+
+        Move(Console console) {
+            super(console);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            if (from == null && to == null) {
+                throw new Usage("Name the nodes with --from and --to. 'varve shards list' shows them.");
+            }
+            return run(shards -> shards.move(shard, from, to));
+        }
+    }
+}

@@ -1,0 +1,208 @@
+package dev.varve.cli.shards;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.cli.Console;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
+import dev.varve.client.OutcomeUnknownException;
+import dev.varve.client.RefusedException;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.ReceivedProblem;
+import dev.varve.protocol.RequestTarget;
+import dev.varve.protocol.Routes;
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShownKey;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Changes the shards of a cluster. Each change returns when its job has ended, and the list of shards shows the result.
+ * For one thread.
+ */
+public final class ShardClient {
+
+    private static final int OK = 200;
+    private static final long PAUSE_MILLIS = 200;
+    private static final String SEE_LIST = " 'varve shards list' shows the state.";
+    private static final String TOO_OLD = "The server is too old for shards. Upgrade all nodes to 0.4.0 or later.";
+
+    private final VarveClient client;
+    private final Console console;
+    private final Duration patience;
+    private final CountDownLatch stop;
+
+    /**
+     * An ended job.
+     *
+     * @param status the list that shows its result
+     */
+    record Result(ShardJob job, ShardStatus status) {
+
+        /** Returns the shard that the job has created or moved. */
+        ShardStatus.Shard shard() {
+            return Objects.requireNonNull(status.shard(subject(job)));
+        }
+    }
+
+    /**
+     * Creates the client.
+     *
+     * @param patience how long the servers may be silent, and how long a result may take to show. A job has no limit
+     * @param stop ends each wait with an {@link InterruptedIOException}
+     */
+    public ShardClient(VarveClient client, Console console, Duration patience, CountDownLatch stop) {
+        this.client = client;
+        this.console = console;
+        this.patience = patience;
+        this.stop = stop;
+    }
+
+    ShardClient(VarveClient client, Console console, Duration patience) {
+        this(client, console, patience, new CountDownLatch(1));
+    }
+
+    /** Returns the answer of {@value Routes#SHARDS}. */
+    public static String page(VarveClient client) {
+        VarveClient.Page page = client.page(Routes.SHARDS);
+        if (page.status() == OK) {
+            return page.text();
+        }
+        boolean old = ReceivedProblem.parse(page.status(), page.text().getBytes(UTF_8))
+                .is(ErrorCode.NO_SUCH_ROUTE);
+        throw new Failure(old ? TOO_OLD : Printable.line(ErrorMessage.ofPage(page.text())));
+    }
+
+    ShardStatus status() {
+        return ShardStatus.parse(page(client));
+    }
+
+    Result enable(int replicas) throws IOException {
+        return run(new RequestTarget(Routes.SHARDS_ENABLE)
+                .with(QueryParameters.REPLICAS, Integer.toString(replicas))
+                .with(QueryParameters.PREVIEW, "true"));
+    }
+
+    Result splitAt(byte[] key) throws IOException {
+        return run(new RequestTarget(Routes.SHARDS_SPLIT).with(QueryParameters.KEY, key));
+    }
+
+    Result split(int shard) throws IOException {
+        return run(new RequestTarget(Routes.SHARDS_SPLIT).with(QueryParameters.SHARD, Integer.toString(shard)));
+    }
+
+    Result move(int shard, @Nullable String from, @Nullable String to) throws IOException {
+        return run(new RequestTarget(Routes.SHARDS_MOVE)
+                .with(QueryParameters.SHARD, Integer.toString(shard))
+                .with(QueryParameters.FROM, from)
+                .with(QueryParameters.TO, to));
+    }
+
+    /** Forbids splits inside a prefix, or allows them again. */
+    void keep(byte[] prefix, boolean kept) throws IOException {
+        send(kept ? "PUT" : "DELETE", new RequestTarget(Routes.SHARDS_KEPT).with(QueryParameters.PREFIX, prefix));
+        ShownKey shown = ShownKey.shortened(prefix);
+        // Long prefixes can look alike in the list.
+        await(
+                "The change was accepted, but the list of shards does not show it",
+                status -> status.kept().contains(shown) == kept || (!kept && shown.isCut()));
+    }
+
+    private String send(String method, RequestTarget target) {
+        try {
+            return client.document(method, target.text(), null, null).text();
+        } catch (OutcomeUnknownException e) {
+            throw new Failure("It is unknown whether the cluster has accepted the change." + SEE_LIST, e);
+        } catch (RefusedException e) {
+            boolean old = e.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
+            throw new Failure(old ? TOO_OLD : Printable.line(ErrorMessage.of(e)), e);
+        }
+    }
+
+    private Result run(RequestTarget target) throws IOException {
+        ShardJob job = follow(ShardJob.parse(send("POST", target)));
+        if (job.step().equals(ShardJob.CANCELLED)) {
+            throw new Failure("Job " + job.number() + " was cancelled: "
+                    + Printable.line(Objects.requireNonNullElse(job.note(), "no reason is known")) + "." + SEE_LIST);
+        }
+        return new Result(
+                job,
+                await(
+                        "Job " + job.number() + " has ended, but shard " + subject(job)
+                                + " lacks a leader or a replica",
+                        status -> showsResult(status, job)));
+    }
+
+    private static int subject(ShardJob job) {
+        return Objects.requireNonNullElse(job.child(), job.shard());
+    }
+
+    private static boolean showsResult(ShardStatus status, ShardJob job) {
+        ShardStatus.Shard shard = status.shard(subject(job));
+        if (shard == null || shard.leader() == null) {
+            return false;
+        }
+        ShardStatus.Replica added = job.to() == null ? null : shard.on(job.to());
+        ShardStatus.Replica removed = job.from() == null || job.from().equals(job.to()) ? null : shard.on(job.from());
+        return (job.to() == null || (added != null && added.serves())) && (removed == null || !removed.serves());
+    }
+
+    /** Shows the progress of a job, and returns it when it has ended. */
+    ShardJob follow(ShardJob begun) throws IOException {
+        long number = begun.number();
+        ShardJob job = begun;
+        try (JobProgress progress = new JobProgress(console, begun)) {
+            while (job.isRunning()) {
+                progress.show(job);
+                pause();
+                ShardStatus status = await(
+                        "Job " + number + " may still run, but its progress is unknown",
+                        list -> list.job(number) != null);
+                job = Objects.requireNonNull(status.job(number));
+            }
+        }
+        return job;
+    }
+
+    /** Waits for a list that passes a test. A node may lag, or be away for a moment. */
+    ShardStatus await(String failure, Predicate<ShardStatus> test) throws IOException {
+        long began = console.ticker().nanos();
+        while (true) {
+            String cause = "";
+            try {
+                ShardStatus status = status();
+                if (test.test(status)) {
+                    return status;
+                }
+            } catch (VarveException | Failure e) {
+                cause = " " + ErrorMessage.of(e);
+            }
+            if (console.ticker().nanos() - began >= patience.toNanos()) {
+                throw new Failure(failure + "." + cause + SEE_LIST);
+            }
+            pause();
+        }
+    }
+
+    private void pause() throws InterruptedIOException {
+        try {
+            if (!stop.await(PAUSE_MILLIS, TimeUnit.MILLISECONDS)) {
+                return;
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        throw new InterruptedIOException("interrupted");
+    }
+}

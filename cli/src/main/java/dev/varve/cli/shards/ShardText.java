@@ -1,0 +1,173 @@
+package dev.varve.cli.shards;
+
+import dev.varve.cli.Printable;
+import dev.varve.cli.Sizes;
+import dev.varve.cli.insight.Figures;
+import dev.varve.cli.insight.Table;
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShardStatus.Node;
+import dev.varve.protocol.ShardStatus.Replica;
+import dev.varve.protocol.ShardStatus.Shard;
+import dev.varve.protocol.ShownKey;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import org.jspecify.annotations.Nullable;
+
+/** Shards and jobs as lines for people. Keys and the texts of servers are escaped. */
+public final class ShardText {
+
+    /** A drawing of so many shards fits into 120 columns. */
+    private static final int SHARDS_IN_A_DRAWING = 16;
+
+    private ShardText() {}
+
+    /** Returns the table of shards, their drawing by node, their problems, the kept prefixes and the running jobs. */
+    static List<String> list(ShardStatus status) {
+        List<String> lines = new ArrayList<>();
+        if (!status.shards().isEmpty()) {
+            lines.addAll(table(status));
+            for (List<Shard> part : status.shards().stream()
+                    .gather(Gatherers.windowFixed(SHARDS_IN_A_DRAWING))
+                    .toList()) {
+                lines.add("");
+                lines.addAll(drawing(part, status.nodes()));
+            }
+            lines.add("L leads, o follows, + catches up, - leaves, ! is lost, . has no replica");
+        }
+        List<String> notes = new ArrayList<>(problems(status));
+        status.kept().forEach(prefix -> notes.add("kept together: " + key(prefix)));
+        status.jobs().stream()
+                .filter(ShardJob::isRunning)
+                .forEach(job -> notes.add("job " + job.number() + " " + purpose(job) + ": " + step(job, true)));
+        if (!lines.isEmpty() && !notes.isEmpty()) {
+            lines.add("");
+        }
+        lines.addAll(notes);
+        return lines;
+    }
+
+    private static List<String> table(ShardStatus status) {
+        Table table = new Table().numbers("SHARD", "SIZE").texts("LEADER", "NODES", "KEYS");
+        for (Shard shard : status.shards()) {
+            table.add(
+                    Integer.toString(shard.id()),
+                    Sizes.show(shard.sizeBytes()),
+                    shard.leader() == null ? "none" : Printable.of(shard.leader()),
+                    nodes(shard),
+                    keys(shard));
+        }
+        return table.lines();
+    }
+
+    private static List<String> drawing(List<Shard> shards, List<Node> nodes) {
+        Table table = new Table().texts("NODE");
+        shards.forEach(shard -> table.numbers(Integer.toString(shard.id())));
+        table.numbers("REPLICAS", "FREE");
+        for (Node node : nodes) {
+            List<String> cells = new ArrayList<>(List.of(Printable.of(node.name())));
+            shards.forEach(shard -> cells.add(mark(shard.on(node.name()))));
+            cells.add(node.answers() ? node.replicas() + " of " + node.replicaLimit() : "-");
+            cells.add(node.answers() ? Sizes.show(node.roomBytes()) : "-");
+            table.add(cells.toArray(String[]::new));
+        }
+        return table.lines();
+    }
+
+    private static String mark(@Nullable Replica replica) {
+        if (replica == null) {
+            return ".";
+        }
+        if (replica.serves()) {
+            return replica.leads() ? "L" : "o";
+        }
+        return replica.isLost() ? "!" : replica.state().equals("leaving") ? "-" : "+";
+    }
+
+    /** Returns a line for each shard without a leader, each silent node, and each other replica in trouble. */
+    public static List<String> problems(ShardStatus status) {
+        List<String> lines = new ArrayList<>();
+        status.nodes().stream()
+                .filter(node -> !node.answers())
+                .forEach(node -> lines.add(Printable.of(node.name()) + " DOES NOT ANSWER for its shards"));
+        for (Shard shard : status.shards()) {
+            if (shard.leader() == null) {
+                lines.add("shard " + shard.id() + " has NO LEADER");
+            }
+            for (Replica replica : shard.replicas()) {
+                boolean told = replica.state().equals("silent");
+                if (!told && (replica.isLost() || replica.trouble() != null)) {
+                    lines.add(Printable.line("shard " + shard.id() + " on " + replica.node() + ": " + replica.state()
+                            + (replica.trouble() == null ? "" : ", " + replica.trouble())));
+                }
+            }
+        }
+        return lines;
+    }
+
+    /** Returns a sentence about the keys and the nodes of a shard. */
+    static String sentence(Shard shard) {
+        String keys = shard.start() == null && shard.end() == null ? "all keys" : "the keys " + keys(shard);
+        return "Shard " + shard.id() + " has " + keys + ", on " + nodes(shard) + ".";
+    }
+
+    static String nodes(Shard shard) {
+        return shard.replicas().stream()
+                .filter(replica -> !replica.state().equals("leaving"))
+                .map(replica -> Printable.of(replica.node()))
+                .sorted()
+                .collect(Collectors.joining(" "));
+    }
+
+    static String keys(Shard shard) {
+        if (shard.start() == null) {
+            return shard.end() == null ? "all" : "below " + key(shard.end());
+        }
+        return "from " + key(shard.start()) + (shard.end() == null ? " on" : " to below " + key(shard.end()));
+    }
+
+    static String key(ShownKey key) {
+        return key.isHidden() ? Figures.key(key) : "'" + Figures.key(key) + "'";
+    }
+
+    /** Returns what a job does, without the subject. */
+    static String purpose(ShardJob job) {
+        String replica = " replica of shard " + job.shard();
+        String from = job.from() == null ? null : Printable.of(job.from());
+        String to = job.to() == null ? null : Printable.of(job.to());
+        return switch (job.kind()) {
+            case "enable" -> "enables shards";
+            case "split" -> "splits shard " + job.shard() + (job.key() == null ? "" : " at " + key(job.key()));
+            case "refill" -> "replaces the lost" + replica + " on " + to;
+            default ->
+                from == null
+                        ? "adds a" + replica + " on " + to
+                        : (to == null ? "removes the" : "moves the") + replica + " from " + from
+                                + (to == null ? "" : " to " + to);
+        };
+    }
+
+    static boolean copies(ShardJob job) {
+        return job.step().equals("fetch") && job.totalBytes() > 0;
+    }
+
+    /** Returns the present step of a job, and what it waits for. */
+    static String step(ShardJob job, boolean withBytes) {
+        String words = switch (job.step()) {
+            case "flush" -> "flushing the replicas";
+            case "write" -> "writing the split";
+            case "link" -> "starting the new shard";
+            case "members" -> "choosing the replicas";
+            case "trim" -> "deleting the keys of the other part";
+            case "fetch" -> "copying the data";
+            case "swap" -> "changing the members";
+            default -> job.step();
+        };
+        String bytes = withBytes && copies(job)
+                ? ", " + Sizes.show(job.doneBytes()) + " of " + Sizes.show(job.totalBytes())
+                : "";
+        return Printable.line(words + bytes + (job.note() == null ? "" : " (" + job.note() + ")"));
+    }
+}

@@ -1,0 +1,301 @@
+package dev.varve.cli.shards;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.FakeServer;
+import dev.varve.cli.Shell;
+import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShardStatus.Node;
+import dev.varve.protocol.ShardStatus.Replica;
+import dev.varve.protocol.ShardStatus.Shard;
+import dev.varve.protocol.ShownKey;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The commands against a server whose answers the test gives. */
+@Timeout(60)
+class ShardsCommandTest {
+
+    private static final ShardStatus UNSHARDED = new ShardStatus(0, List.of(), List.of(), List.of(), List.of());
+
+    private final Shell shell = new Shell();
+    private final HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    private final List<String> changes = new CopyOnWriteArrayList<>();
+
+    /** The next lists. The last one stays. */
+    private final Queue<ShardStatus> lists = new ConcurrentLinkedQueue<>();
+
+    private volatile int changeStatus = 200;
+    private volatile String changeAnswer = "";
+
+    ShardsCommandTest() throws IOException {
+        server.createContext("/", this::answer);
+        server.start();
+        shell.environment.put(
+                "VARVE_URL", "http://127.0.0.1:" + server.getAddress().getPort());
+    }
+
+    @AfterEach
+    void stop() {
+        server.stop(0);
+    }
+
+    private void answer(HttpExchange exchange) throws IOException {
+        boolean reads = exchange.getRequestMethod().equals("GET");
+        String text = changeAnswer;
+        if (exchange.getRequestURI().getPath().equals("/v1/cluster")) {
+            text = new ClusterStatus("c1", "a", "a", 1, null, null, List.of(), List.of(), true).toJson();
+        } else if (reads) {
+            text = (lists.size() > 1 ? lists.remove() : lists.element()).toJson();
+        } else {
+            changes.add(exchange.getRequestMethod() + " " + exchange.getRequestURI());
+        }
+        byte[] body = text.getBytes(UTF_8);
+        exchange.sendResponseHeaders(reads ? 200 : changeStatus, body.length == 0 ? -1 : body.length);
+        exchange.getResponseBody().write(body);
+        exchange.close();
+    }
+
+    /** @param replicas such as {@code a:leader}; a follower if the state is missing */
+    private static Shard shard(int id, @Nullable String start, @Nullable String end, String... replicas) {
+        List<Replica> all = Stream.of(replicas)
+                .map(replica -> (replica + ":follower").split(":", -1))
+                .map(parts -> new Replica(parts[0], parts[1], 0, 0, null))
+                .toList();
+        String leader = all.stream()
+                .filter(Replica::leads)
+                .map(Replica::node)
+                .findFirst()
+                .orElse(null);
+        return new Shard(
+                id,
+                start == null ? null : ShownKey.of(start),
+                end == null ? null : ShownKey.of(end),
+                leader,
+                2048,
+                0,
+                all);
+    }
+
+    private static ShardStatus status(List<ShardJob> jobs, Shard... shards) {
+        List<Node> nodes = Stream.of("a", "b", "c", "d", "e")
+                .map(name -> new Node(
+                        name,
+                        true,
+                        (int) Stream.of(shards)
+                                .filter(shard -> shard.on(name) != null)
+                                .count(),
+                        64,
+                        1 << 30))
+                .toList();
+        return new ShardStatus(3, List.of(shards), List.of(), jobs, nodes);
+    }
+
+    private static ShardJob job(String kind, String step, int shard, @Nullable String note) {
+        boolean moves = kind.equals("move");
+        return new ShardJob(
+                7,
+                kind,
+                step,
+                shard,
+                moves ? null : shard + 1,
+                kind.equals("split") ? ShownKey.of("m") : null,
+                moves ? "c" : null,
+                moves ? "d" : null,
+                Instant.EPOCH,
+                null,
+                1 << 20,
+                step.equals("fetch") ? 4 << 20 : 0,
+                note);
+    }
+
+    @Test
+    void enablingNeedsThePreviewAndAYes() {
+        lists.add(UNSHARDED);
+        assertThat(shell.run("shards", "enable", "--yes")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("--preview", "backups end");
+        assertThat(shell.run("shards", "enable", "--preview")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("not a terminal", "--yes");
+        assertThat(shell.run("shards", "enable", "--preview", "--yes", "--replicas=2"))
+                .isEqualTo(ExitCode.USAGE);
+        shell.typed = "";
+        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "enable", "--preview"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("backups end", "cannot be undone", "[y/N]", "Nothing was changed");
+        assertThat(changes).isEmpty();
+
+        changeAnswer = job("enable", "flush", 0, null).toJson();
+        lists.add(status(List.of(job("enable", "done", 0, null)), shard(1, null, null, "a:leader", "b", "c")));
+        assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "enable", "--preview"))
+                .isZero();
+        assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b c.\n");
+        assertThat(shell.run("shards", "enable", "--preview", "--yes")).isEqualTo(ExitCode.FAILED);
+        assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&preview=true");
+    }
+
+    @Test
+    void aSplitIsReportedOnlyWhenTheNewShardHasALeader() {
+        changeAnswer = job("split", "flush", 1, null).toJson();
+        List<ShardJob> done = List.of(job("split", "done", 1, null));
+        Shard parent = shard(1, null, "m", "a:leader", "b", "c");
+        lists.add(status(done, parent, shard(2, "m", null, "a", "b", "c")));
+        assertThat(shell.run("shards", "split", "m", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).isEmpty();
+        assertThat(shell.err()).contains("Job 7 has ended, but shard 2 lacks a leader");
+
+        lists.add(status(done, parent, shard(2, "m", null, "a", "b:leader", "c")));
+        assertThat(shell.run("shards", "split", "m")).isZero();
+        assertThat(shell.out())
+                .isEqualTo("Shard 1 has the keys below 'm', on a b c.\nShard 2 has the keys from 'm' on, on a b c.\n");
+        assertThat(shell.run("shards", "split", "--shard=1", "-o", "json")).isZero();
+        assertThat(ShardJob.parse(shell.out())).isEqualTo(done.getFirst());
+        assertThat(shell.run("shards", "split", "m", "--shard=1")).isEqualTo(ExitCode.USAGE);
+        assertThat(changes).endsWith("POST /v1/shards/split?key=m", "POST /v1/shards/split?shard=1");
+    }
+
+    @Test
+    void aMoveShowsItsStepsAlsoThroughANodeThatLags() {
+        changeAnswer = job("move", "flush", 1, null).toJson();
+        Shard before = shard(1, null, null, "a:leader", "b", "c", "d:fetching");
+        lists.add(status(List.of(), before));
+        lists.add(status(List.of(job("move", "fetch", 1, null)), before));
+        lists.add(status(List.of(job("move", "swap", 1, "shard 1 has no leader")), before));
+        lists.add(status(List.of(job("move", "done", 1, null)), before));
+        lists.add(status(List.of(), shard(1, null, null, "a:leader", "b", "c:leaving", "d")));
+        lists.add(lists.stream().toList().getLast());
+
+        assertThat(shell.run("shards", "move", "1", "--from", "c", "--to", "d")).isZero();
+
+        assertThat(changes).containsExactly("POST /v1/shards/move?shard=1&from=c&to=d");
+        assertThat(shell.err())
+                .containsSubsequence(
+                        "Job 7 moves the replica of shard 1 from c to d",
+                        "copying the data, 1.0 MiB of 4.0 MiB",
+                        "changing the members (shard 1 has no leader)");
+        assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b d.\n");
+    }
+
+    @Test
+    void aCancelledJobARefusalAndAnUnknownOutcomeFail() {
+        changeAnswer = job("move", "fetch", 1, null).toJson();
+        lists.add(status(List.of(job("move", "cancelled", 1, "d is silent"))));
+        assertThat(shell.run("shards", "move", "1", "--from=c", "--to=d")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("Job 7 was cancelled: d is silent.");
+
+        changeStatus = 400;
+        changeAnswer = "{\"code\":\"invalid-argument\",\"detail\":\"The prefix \\u001b[2J is kept.\"}";
+        assertThat(shell.run("shards", "split", "m")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("The prefix \\x1b[2J is kept.");
+
+        changeStatus = 504;
+        changeAnswer = "{\"code\":\"outcome-unknown\",\"detail\":\"Late.\"}";
+        assertThat(shell.run("shards", "split", "--shard=1")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("It is unknown", "varve shards list");
+        assertThat(changes).hasSize(3);
+    }
+
+    @Test
+    void aPrefixIsKeptWhenTheListHasIt() {
+        changeStatus = 204;
+        lists.add(UNSHARDED);
+        lists.add(new ShardStatus(3, List.of(), List.of(ShownKey.of("bull:")), List.of(), List.of()));
+        assertThat(shell.run("shards", "keep", "bull:")).isZero();
+        assertThat(shell.out()).isEqualTo("The keys that begin with 'bull:' stay in one shard.\n");
+        assertThat(shell.run("shards", "keep", "--stop", "bull:", "--timeout=1s"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(changes)
+                .containsExactly("PUT /v1/shards/kept?prefix=bull%3A", "DELETE /v1/shards/kept?prefix=bull%3A");
+    }
+
+    @Test
+    void theListDrawsShardsByNodeAndNamesTheirProblems() {
+        lists.add(status(
+                List.of(job("move", "fetch", 1, null)),
+                shard(1, null, "g\u001b", "a:leader", "b", "c", "d:fetching"),
+                shard(12, "g\u001b", null, "a", "b:failed", "e:leaving")));
+
+        assertThat(shell.run("shards", "list")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).isEqualTo("""
+                SHARD     SIZE  LEADER  NODES    KEYS
+                    1  2.0 KiB  a       a b c d  below 'g\\x1b'
+                   12  2.0 KiB  none    a b      from 'g\\x1b' on
+
+                NODE  1  12  REPLICAS     FREE
+                a     L   o   2 of 64  1.0 GiB
+                b     o   !   2 of 64  1.0 GiB
+                c     o   .   1 of 64  1.0 GiB
+                d     +   .   1 of 64  1.0 GiB
+                e     .   -   1 of 64  1.0 GiB
+                L leads, o follows, + catches up, - leaves, ! is lost, . has no replica
+
+                shard 12 has NO LEADER
+                shard 12 on b: failed
+                job 7 moves the replica of shard 1 from c to d: copying the data, 1.0 MiB of 4.0 MiB
+                """);
+        assertThat(shell.run("shards", "list", "-o", "json")).isEqualTo(ExitCode.FAILED);
+        assertThat(ShardStatus.parse(shell.out())).isEqualTo(lists.element());
+        assertThat(shell.run("cluster", "status")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains("2 shards", "a            2 replicas, leads 1", "shard 12 has NO LEADER");
+    }
+
+    @Test
+    void aClusterWithoutShardsAndAnOldServerSaySo() {
+        lists.add(UNSHARDED);
+        assertThat(shell.run("shards", "list")).isZero();
+        assertThat(shell.out()).startsWith("There are no shards");
+        try (FakeServer old = new FakeServer()) {
+            shell.environment.put("VARVE_URL", old.url());
+            for (String line : List.of("list", "enable --preview --yes", "split m", "move 1 --to d", "keep p")) {
+                assertThat(shell.run(("shards " + line).split(" ", -1)))
+                        .as(line)
+                        .isEqualTo(ExitCode.FAILED);
+                assertThat(shell.err()).as(line).contains("too old for shards");
+            }
+        }
+    }
+
+    @Test
+    void theShardsOfATrialAreCutByLettersAndSpreadOverAllNodes() {
+        assertThat(TrialShards.boundaries(4)).map(ShownKey::toString).containsExactly("g", "n", "t");
+        assertThat(TrialShards.boundaries(TrialShards.SHARDS_MAX)).doesNotHaveDuplicates();
+
+        List<List<String>> nodes = new ArrayList<>();
+        for (int i = 0; i < 4; i++) {
+            nodes.add(new ArrayList<>(List.of("a", "b", "c")));
+        }
+        int moves = 0;
+        for (TrialShards.Move move; (move = TrialShards.nextMove(placed(nodes))) != null; moves++) {
+            assertThat(nodes.get(move.shard())).contains(move.from()).doesNotContain(move.to());
+            nodes.get(move.shard()).remove(move.from());
+            nodes.get(move.shard()).add(move.to());
+        }
+        assertThat(moves).isEqualTo(4);
+        assertThat(placed(nodes).nodes()).map(Node::replicas).containsExactlyInAnyOrder(2, 2, 2, 3, 3);
+    }
+
+    private static ShardStatus placed(List<List<String>> nodes) {
+        Shard[] shards = new Shard[nodes.size()];
+        for (int id = 0; id < shards.length; id++) {
+            shards[id] = shard(id, null, null, nodes.get(id).toArray(String[]::new));
+        }
+        return status(List.of(), shards);
+    }
+}
