@@ -2,6 +2,7 @@ package dev.varve.storage.format;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,6 +50,8 @@ class CodesTest {
         assertThat(FrameKind.RANGE_DELETE).isEqualTo((byte) 0x83);
         assertThat(FrameKind.CHUNK).isEqualTo((byte) 0x84);
         assertThat(FrameKind.OPAQUE).isEqualTo((byte) 0x85);
+        assertThat(FrameKind.PART).isEqualTo((byte) 0x86);
+        assertThat(FrameKind.COMMIT).isEqualTo((byte) 0x87);
         assertThat(FrameKind.REQUEST).isEqualTo((byte) 0x06);
         assertThat(FrameKind.MESSAGE).isEqualTo((byte) 0x07);
     }
@@ -57,7 +60,8 @@ class CodesTest {
     void aKindWithTheHighBitIsUnsupportedUnlessItIsApplied() {
         assertThat(IntStream.range(0, 256).filter(kind -> FrameKind.isUnsupported((byte) kind)))
                 .containsExactlyElementsOf(IntStream.range(0x80, 0x100)
-                        .filter(kind -> kind != 0x81 && kind != 0x82 && kind != 0x83 && kind != 0x85)
+                        .filter(kind ->
+                                !List.of(0x81, 0x82, 0x83, 0x85, 0x86, 0x87).contains(kind))
                         .boxed()
                         .toList());
     }
