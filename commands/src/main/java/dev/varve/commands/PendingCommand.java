@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
@@ -117,6 +118,10 @@ final class PendingCommand implements WriteCallback {
 
     /** Whether a slow run was dropped because one of its keys had expired meanwhile. */
     boolean expiredDuringRun;
+
+    /** The share of the read pool for its further runs, once one of them has needed pieces. */
+    @Nullable
+    ThreadShare largeRuns;
 
     // ---- As a write ----
 

@@ -47,6 +47,7 @@ final class PieceWriter implements Pieces {
     @Override
     public void begin(Generation generation) {
         requireOwnThread();
+        prior.requireLevel(ClusterLevel.LARGE_WRITES); // The sweeper of an older leader could delete the pieces.
         generations.add(generation);
     }
 
@@ -69,7 +70,7 @@ final class PieceWriter implements Pieces {
                     StoreException.Kind.TOO_LARGE,
                     "the pipeline would store more than " + state.batchBytesMax() + " bytes (--max-batch-bytes)"));
         }
-        prior.needThread();
+        prior.needLargeShare();
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -102,6 +103,9 @@ final class PriorState implements ReadCosts {
         /** Waits until the cluster has a level. Returns why it has not, or null. */
         @Nullable
         StoreException raiseLevel(int level);
+
+        /** Returns the threads of the read pool that may write pieces. */
+        ThreadShare largeRuns();
 
         /** Returns what deletes the keys that have expired. */
         KeyExpiry expiry();
@@ -811,6 +815,21 @@ final class PriorState implements ReadCosts {
     PieceWriter pieces() {
         pieces = pieces == null ? new PieceWriter(command, this, host, state) : pieces;
         return pieces;
+    }
+
+    /** Stops a run that is outside a share of the read pool, so that large writes leave threads for other work. */
+    void needLargeShare() {
+        if (command.largeRuns == null && Operation.shareOf(command.command.operations()) == null) {
+            command.largeRuns = host.largeRuns();
+            memory.reduce(command, 0);
+            throw stop(Wait.THREAD);
+        }
+        needThread();
+    }
+
+    /** Returns whether an earlier run of the command has found that it needs pieces. */
+    boolean neededPieces() {
+        return command.largeRuns != null;
     }
 
     /** Returns false for a spanning write, and if the command may delete a range with the key and so its pieces. */

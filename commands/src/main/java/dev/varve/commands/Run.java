@@ -102,7 +102,7 @@ final class Run {
     /** Returns the share of the read pool in which a slow run must stay, or null. */
     @Nullable
     ThreadShare share() {
-        return Operation.shareOf(command.operations());
+        return pending.largeRuns == null ? Operation.shareOf(command.operations()) : pending.largeRuns;
     }
 
     /** Returns whether the thread of this slow run may make another one, without passing a different user's work. */

@@ -71,6 +71,9 @@ public final class WriteSequencer {
     /** For so long a run may keep the keys of other users from expiring. */
     private static final long PIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    /** So many runs of one tenant write pieces at once. More would only wait for the same log. */
+    private static final int LARGE_RUNS = 2;
+
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
 
@@ -86,6 +89,7 @@ public final class WriteSequencer {
     private final Executor pool;
     private final int quickSteps;
     private final Host host = new Host();
+    final ThreadShare largeRuns = new ThreadShare(LARGE_RUNS);
     private final AtomicLong coldReads = new AtomicLong();
 
     /** Writes that have ended, in the order of the log. The holder of the lock removes them from the overlay. */
@@ -913,6 +917,11 @@ public final class WriteSequencer {
         @Override
         public KeyExpiry expiry() {
             return expiry;
+        }
+
+        @Override
+        public ThreadShare largeRuns() {
+            return largeRuns;
         }
 
         @Override

@@ -517,9 +517,9 @@ final class WriteView extends LimitedView {
 
     @Override
     void makeRoom() {
-        if (large == null
-                || large.isEmpty()
-                || writtenBytes() + keyBytes <= Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax())) {
+        long wholeBytesMax =
+                prior.neededPieces() ? 0 : Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax());
+        if (large == null || large.isEmpty() || writtenBytes() + keyBytes <= wholeBytesMax) {
             return;
         }
         for (Opened collection : large) {

@@ -167,12 +167,16 @@ final class PiecesTest {
     }
 
     private static Command fill(byte[] key) {
-        return step(view -> {
+        return step(filling(key));
+    }
+
+    private static Consumer<KeyView> filling(byte[] key) {
+        return view -> {
             Rows rows = view.create(key, KeyType.HASH);
             for (byte i = 0; i < 20; i++) {
                 rows.add(new byte[] {i}, new byte[] {i, i});
             }
-        });
+        };
     }
 
     private static Command rename() {
@@ -382,16 +386,41 @@ final class PiecesTest {
     }
 
     @Test
-    void aPatchNeedsTheLevelAndANewCollectionDoesNot() {
+    void piecesNeedTheLevel() {
         Node node = new Node(PIECES);
-        node.sequencer.raiseLevelBy((level, callback) ->
-                callback.accept(new StoreException(StoreException.Kind.INVALID_ARGUMENT, "node 'b' is too old")));
         node.write(fill(A));
         Map<Byte, String> before = node.contents();
+        node.sequencer.raiseLevelBy((level, callback) ->
+                callback.accept(new StoreException(StoreException.Kind.INVALID_ARGUMENT, "node 'b' is too old")));
 
-        assertThat(refusal(node.submit(change(1)).join())).contains("--max-batch-bytes", "level 6", "node 'b'");
-        assertThat(node.contents()).isEqualTo(before);
-        node.write(rename());
+        for (Command command : List.of(change(1), rename())) {
+            assertThat(refusal(node.submit(command).join())).contains("--max-batch-bytes", "level 6", "node 'b'");
+            assertThat(node.contents()).isEqualTo(before);
+        }
+    }
+
+    @Test
+    void manyLargeWritesTakeFewThreads() {
+        Node node = new Node(PIECES);
+        AtomicInteger writing = new AtomicInteger();
+        CompletableFuture<Boolean> freed = new CompletableFuture<>();
+        node.beforePiece = _ -> {
+            writing.incrementAndGet();
+            freed.join();
+        };
+        List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
+        try {
+            for (byte i = 10; i < 30; i++) {
+                byte[] key = {i};
+                outcomes.add(node.submit(Commands.transact(new Step(List.of(key), filling(key), false))));
+            }
+            await(() -> writing.get() > 2 || (writing.get() == 2 && node.sequencer.largeRuns.tasks() == 20));
+            assertThat(writing).hasValue(2);
+        } finally {
+            freed.complete(true);
+        }
+        assertThat(outcomes).allMatch(outcome -> outcome.join() instanceof Outcome.Committed);
+        assertThat(node.contents()).hasSize(20);
     }
 
     @Test
