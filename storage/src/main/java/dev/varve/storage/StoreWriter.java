@@ -120,7 +120,10 @@ public final class StoreWriter {
                     .mapToLong(each ->
                             each instanceof Mutation.OfValue put ? put.key().length + (long) put.value().length : 0)
                     .sum();
-            throw diskFull("the write has " + bytes + " bytes, and ");
+            throw diskFull(
+                    collections != null && collections.isInParts()
+                            ? "a write beyond --max-batch-bytes counts as data, also if it only deletes, and "
+                            : "the write has " + bytes + " bytes, and ");
         }
     }
 
