@@ -104,8 +104,13 @@ public final class StoppedStoreSource implements BackupSource {
         try (Store store = open(above)) {
             StateMachine state = store.state();
             applyLog(state);
-            state.flush(); // Nobody writes, so this checkpoint has all entries, and whole ones.
-            HeldFiles held = state.hold("store", false).linkAgain("backup");
+            state.flush(); // Nobody writes, so this checkpoint has all entries.
+            HeldFiles checkpoint = state.hold("store", false);
+            if (!checkpoint.contents().state().isWhole()) {
+                throw new IOException(
+                        "it has only a part of a write, since its node stopped while it caught up. Back up another node");
+            }
+            HeldFiles held = checkpoint.linkAgain("backup");
             long wallMicros = environment.wallMicros();
             long clusterMicros = state.log().clock().micros();
             if (state.clusterLevel() >= ClusterLevel.USERS) { // Cluster time would jump at the next start.

@@ -17,7 +17,12 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.files.Founding;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.log.LogEntry;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.CrashMode;
@@ -119,6 +124,37 @@ class StoppedStoreSourceTest {
         assertThat(second.copiedBytes()).isLessThan(first.copiedBytes());
         Restore.run(second.repository(), environment, Path.of("/restored"), Moment.LATEST);
         assertThat(contents(Path.of("/restored"))).hasSize(256).isEqualTo(contents(DATA));
+    }
+
+    /** A member has such tables from the checkpoint of its leader, until the log follows. */
+    @Test
+    void aMemberWithHalfOfAWriteIsRefused() throws IOException {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 6000; i++) {
+            batch.put(new byte[] {(byte) (i >> 8), (byte) i}, new byte[1]);
+        }
+        SimulatedFileSystem killed;
+        try (Store member = member()) {
+            StateMachine state = member.state();
+            LogEntry entry = new LogEntry(
+                    RecordType.WRITES, 1, 1, 1, 1, member.writer().encode(batch).payload());
+            state.apply(entry, state.log().append(List.of(entry))[0]);
+            killed = new SimulatedFileSystem(machine.files().disk().copy());
+        }
+        machine = machine.with(killed);
+        environment = machine.environment();
+        try (Store member = member()) {
+            member.state().log().truncateSuffix(0);
+        }
+        machine.files().createDirectories(SCRATCH);
+
+        assertThatThrownBy(this::backUp)
+                .hasMessageContaining("only a part of a write")
+                .hasMessageContaining("another node");
+    }
+
+    private Store member() {
+        return Store.member(DATA, OPTIONS.withMemtableBytes(64 << 10), environment, () -> new Founding("a", 77, false));
     }
 
     @Test
