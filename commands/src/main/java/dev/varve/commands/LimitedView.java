@@ -88,9 +88,8 @@ abstract class LimitedView implements KeyView {
         if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes && !prior.grows()) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the command would keep more than " + HELD_WRITES_MAX + " times the limit of "
-                            + limits().writeBytesMax()
-                            + " bytes in memory (--max-batch-bytes); ask for less at a time");
+                    "the command would keep more than " + HELD_WRITES_MAX * limits().writeBytesMax()
+                            + " bytes in memory, which is twice --max-batch-bytes; raise that limit");
         }
         heldBytes = Math.max(0, heldBytes + Math.min(bytes, 2 * ValueMemory.LARGE_BYTES_MAX)); // Cannot overflow.
         holdView();

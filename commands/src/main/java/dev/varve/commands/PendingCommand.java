@@ -123,6 +123,9 @@ final class PendingCommand implements WriteCallback {
     @Nullable
     ThreadShare largeRuns;
 
+    /** The index of the operation that has needed them. */
+    int largeOperation;
+
     // ---- As a write ----
 
     /** What the command writes. Before its proposal, only a command without operations may have effects. */

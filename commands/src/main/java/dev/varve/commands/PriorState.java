@@ -821,15 +821,16 @@ final class PriorState implements ReadCosts {
     void needLargeShare() {
         if (command.largeRuns == null && Operation.shareOf(command.command.operations()) == null) {
             command.largeRuns = host.largeRuns();
+            command.largeOperation = operation;
             memory.reduce(command, 0);
             throw stop(Wait.THREAD);
         }
         needThread();
     }
 
-    /** Returns whether an earlier run of the command has found that it needs pieces. */
+    /** Returns whether an earlier run of the command has needed pieces for this operation, or an earlier one. */
     boolean neededPieces() {
-        return command.largeRuns != null;
+        return command.largeRuns != null && operation >= command.largeOperation;
     }
 
     /** Returns false for a spanning write, and if the command may delete a range with the key and so its pieces. */

@@ -104,7 +104,7 @@ final class Progress {
     }
 
     private static boolean isInShare(PendingCommand command) {
-        return Operation.shareOf(command.command.operations()) != null;
+        return command.largeRuns != null || Operation.shareOf(command.command.operations()) != null;
     }
 
     /** Returns the latest progress of the commands that own the keys of a command. */

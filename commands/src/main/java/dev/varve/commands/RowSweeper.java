@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -242,44 +243,44 @@ public final class RowSweeper implements AutoCloseable {
 
     /** Sweeps some generations, and those of the runs that end meanwhile. Returns false if rows stay. */
     private boolean sweep(List<Generation> first) {
-        boolean complete = true;
-        List<Generation> left = first;
+        Queue<Generation> due = new ConcurrentLinkedQueue<>(first);
+        AtomicInteger running = new AtomicInteger();
+        AtomicBoolean failed = new AtomicBoolean();
         while (!thread.isStopping()) {
-            while (left.size() < STEP_GENERATIONS && !ended.isEmpty()) {
-                left.add(ended.remove());
+            while (!ended.isEmpty()) {
+                due.add(ended.remove());
             }
-            if (left.isEmpty()) {
-                return complete;
+            int busy = running.get(); // Read first, since a command is due again before it stops counting.
+            Generation next = busy < STEP_GENERATIONS ? due.poll() : null;
+            if (next != null) {
+                running.incrementAndGet();
+                submit(next, due, result -> {
+                    failed.compareAndSet(false, result == null);
+                    running.decrementAndGet();
+                    thread.wake();
+                });
+            } else if (busy == 0) {
+                return !failed.get();
+            } else {
+                thread.await(PASS_NANOS);
             }
-            Queue<Generation> folding = new ConcurrentLinkedQueue<>();
-            complete &= sweepOnce(left, folding);
-            left = new ArrayList<>(folding);
         }
         return false;
     }
 
-    /** Submits one command for each generation, and waits for all. Returns false if one has failed. */
-    private boolean sweepOnce(List<Generation> generations, Queue<Generation> folding) {
-        AtomicInteger answered = new AtomicInteger();
-        AtomicBoolean failed = new AtomicBoolean();
-        for (Generation generation : generations) {
-            Command command = new Write().add(new Sweep(generation, state)).command(Sender.SYSTEM);
-            sequencer.submit(command, Durability.MAJORITY, outcome -> {
-                if (!(outcome instanceof Outcome.Committed done)) {
-                    failed.set(true);
-                } else if (done.results().getFirst().equals(FOLDING)) {
-                    folding.add(generation);
-                } else if (done.results().getFirst().equals(DROPPED)) {
-                    swept.incrementAndGet();
-                }
-                answered.incrementAndGet();
-                thread.wake();
-            });
-        }
-        while (answered.get() < generations.size() && !thread.isStopping()) {
-            thread.await(PASS_NANOS);
-        }
-        return !failed.get();
+    /** Sweeps one generation, which is due again if its fold goes on. The callback gets null after a failure. */
+    private void submit(Generation generation, Queue<Generation> due, Consumer<@Nullable Result> callback) {
+        Command command = new Write().add(new Sweep(generation, state)).command(Sender.SYSTEM);
+        sequencer.submit(command, Durability.MAJORITY, outcome -> {
+            Result result =
+                    outcome instanceof Outcome.Committed done ? done.results().getFirst() : null;
+            if (FOLDING.equals(result)) {
+                due.add(generation);
+            } else if (DROPPED.equals(result)) {
+                swept.incrementAndGet();
+            }
+            callback.accept(result);
+        });
     }
 
     /** Ends the sweep, and waits for the thread. */

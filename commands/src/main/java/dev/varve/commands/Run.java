@@ -47,6 +47,10 @@ final class Run {
     private final StateReader state;
     private final RequestTable requests;
     private final Proposer proposer;
+
+    /** As it was when this run was created. A run that sets it has no thread of that share to pass on. */
+    private final @Nullable ThreadShare largeRuns;
+
     private @Nullable RequestRecord note;
 
     @Nullable
@@ -73,6 +77,7 @@ final class Run {
         this.state = state;
         this.requests = requests;
         this.proposer = proposer;
+        this.largeRuns = pending.largeRuns;
         this.note = pending.note;
     }
 
@@ -102,7 +107,7 @@ final class Run {
     /** Returns the share of the read pool in which a slow run must stay, or null. */
     @Nullable
     ThreadShare share() {
-        return pending.largeRuns == null ? Operation.shareOf(command.operations()) : pending.largeRuns;
+        return largeRuns == null ? Operation.shareOf(command.operations()) : largeRuns;
     }
 
     /** Returns whether the thread of this slow run may make another one, without passing a different user's work. */

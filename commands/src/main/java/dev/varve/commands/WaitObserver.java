@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
  */
 public interface WaitObserver {
 
+    /** A write may be silent for this part of the time for which it has advanced, as while its changes are encoded. */
+    int SILENCE_DIVISOR = 4;
+
     /** What a command can wait for. */
     enum Wait {
         /** Earlier commands that use one of its keys. */

@@ -329,6 +329,32 @@ final class PiecesTest {
     }
 
     @Test
+    void aSweepThatWaitsForACommandDelaysNoFold() {
+        Node node = new Node(PIECES);
+        node.write(fill(B));
+        node.write(fill(A));
+        node.write(change(1));
+        CompletableFuture<Boolean> held = new CompletableFuture<>();
+        CompletableFuture<Boolean> freed = new CompletableFuture<>();
+        var _ = node.submit(Commands.transact(new Step(
+                List.of(B),
+                view -> {
+                    view.spend(Integer.MAX_VALUE);
+                    held.complete(true);
+                    freed.join();
+                },
+                false)));
+        try {
+            held.join();
+            node.sequencer.sweeper().start();
+            await(() -> node.stored().strayRows() == 0);
+            assertThat(node.stored().strayRows()).isZero();
+        } finally {
+            freed.complete(true);
+        }
+    }
+
+    @Test
     void aPatchIsFoldedWithoutAWriteOfItsHeadWhichTheNextChangeTidies() {
         Node node = new Node(PIECES);
         node.write(fill(A));
@@ -408,11 +434,12 @@ final class PiecesTest {
             writing.incrementAndGet();
             freed.join();
         };
+        Consumer<KeyView> slow = view -> view.spend(Integer.MAX_VALUE);
         List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
         try {
             for (byte i = 10; i < 30; i++) {
                 byte[] key = {i};
-                outcomes.add(node.submit(Commands.transact(new Step(List.of(key), filling(key), false))));
+                outcomes.add(node.submit(Commands.transact(new Step(List.of(key), slow.andThen(filling(key)), false))));
             }
             await(() -> writing.get() > 2 || (writing.get() == 2 && node.sequencer.largeRuns.tasks() == 20));
             assertThat(writing).hasValue(2);

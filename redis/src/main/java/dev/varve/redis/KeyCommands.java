@@ -26,10 +26,10 @@ final class KeyCommands {
                 .read("type", 2, Keys.FIRST, PlanFunction.of(KeyCommands::type), Flag.FAST)
                 .write("del", -2, Keys.ALL, PlanFunction.of(KeyCommands::del))
                 .write("unlink", -2, Keys.ALL, PlanFunction.of(KeyCommands::del), Flag.FAST)
-                .write("rename", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::rename), Flag.ANY_SIZE)
-                .write("renamenx", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::renamenx), Flag.FAST, Flag.ANY_SIZE)
-                .write("copy", -3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::copy), Flag.DENY_OOM, Flag.ANY_SIZE)
-                .write("move", 3, Keys.FIRST, PlanFunction.of(KeyCommands::move), Flag.FAST, Flag.ANY_SIZE)
+                .write("rename", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::rename))
+                .write("renamenx", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::renamenx), Flag.FAST)
+                .write("copy", -3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::copy), Flag.DENY_OOM)
+                .write("move", 3, Keys.FIRST, PlanFunction.of(KeyCommands::move), Flag.FAST)
                 .write(
                         "flushdb",
                         -1,

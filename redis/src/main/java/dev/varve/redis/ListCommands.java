@@ -1,6 +1,5 @@
 package dev.varve.redis;
 
-import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.BLOCKING;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
@@ -41,8 +40,8 @@ final class ListCommands {
                 .write("rpoplpush", 3, Keys.FIRST_TWO, ListCommands::rpoplpush, DENY_OOM, TAKES)
                 .write("brpoplpush", 4, Keys.FIRST_TWO, ListCommands::rpoplpush, DENY_OOM, BLOCKING, TAKES)
                 .write("lset", 4, Keys.FIRST, ListCommands::lset, DENY_OOM)
-                .write("linsert", 5, Keys.FIRST, ListCommands::linsert, DENY_OOM, ANY_SIZE)
-                .write("lrem", 4, Keys.FIRST, ListCommands::lrem, ANY_SIZE)
+                .write("linsert", 5, Keys.FIRST, ListCommands::linsert, DENY_OOM)
+                .write("lrem", 4, Keys.FIRST, ListCommands::lrem)
                 .write("ltrim", 4, Keys.FIRST, ListCommands::ltrim)
                 .read("llen", 2, Keys.FIRST, ListCommands::llen, FAST)
                 .read("lindex", 3, Keys.FIRST, ListCommands::lindex)

@@ -182,7 +182,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public EncodedOperation inPipeline() {
-        return command.has(Flag.ANY_SIZE) ? new RedisCall(command, arguments, version3, node, untilKnown, true) : this;
+        return new RedisCall(command, arguments, version3, node, untilKnown, true);
     }
 
     @Override

@@ -27,8 +27,6 @@ public record RedisCommand(
         BLOCKING,
         /** Removes what it returns, so that its reply must survive a change of the leader. */
         TAKES,
-        /** May write more than one batch, however short it is. */
-        ANY_SIZE,
         /** Scripts may not call it. */
         NO_SCRIPT,
         /** Is in Redis's category of commands that can be slow or destructive. */

@@ -142,14 +142,17 @@ final class SetAlgebra {
                     target.add(member);
                     return true;
                 });
-            case DIFFERENCE -> {
-                List<Source> probed = others(true);
+            case DIFFERENCE -> { // A member that is stored and removed again would count against the size of the write.
+                boolean probesAll = sources.size() <= PROBES_PER_MEMBER_MAX;
+                List<Source> probed = probesAll ? sources.subList(1, sources.size()) : others(true);
                 sources.getFirst().visit(member -> {
                     if (!isInAny(probed, member)) {
                         target.add(member);
                     }
                 });
-                others(false).forEach(other -> other.visit(member -> members.remove(member.name())));
+                if (!probesAll) {
+                    others(false).forEach(other -> other.visit(member -> members.remove(member.name())));
+                }
             }
         }
     }

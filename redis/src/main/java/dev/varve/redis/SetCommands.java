@@ -1,6 +1,5 @@
 package dev.varve.redis;
 
-import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.RedisCommand.Flag.TAKES;
@@ -46,9 +45,9 @@ final class SetCommands {
                 .read("sinter", -2, Keys.ALL, (call, out) -> write(out, combine(call, 1, INTERSECTION)))
                 .read("sdiff", -2, Keys.ALL, (call, out) -> write(out, combine(call, 1, DIFFERENCE)))
                 .read("sintercard", -3, Keys.NONE.andCounted(1), SetCommands::sintercard)
-                .write("sunionstore", -3, storing, (call, out) -> store(call, out, UNION), DENY_OOM, ANY_SIZE)
-                .write("sinterstore", -3, storing, (call, out) -> store(call, out, INTERSECTION), DENY_OOM, ANY_SIZE)
-                .write("sdiffstore", -3, storing, (call, out) -> store(call, out, DIFFERENCE), DENY_OOM, ANY_SIZE);
+                .write("sunionstore", -3, storing, (call, out) -> store(call, out, UNION), DENY_OOM)
+                .write("sinterstore", -3, storing, (call, out) -> store(call, out, INTERSECTION), DENY_OOM)
+                .write("sdiffstore", -3, storing, (call, out) -> store(call, out, DIFFERENCE), DENY_OOM);
     }
 
     private static void sadd(Call call, ReplyWriter out) {

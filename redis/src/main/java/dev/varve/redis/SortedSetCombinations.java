@@ -1,6 +1,5 @@
 package dev.varve.redis;
 
-import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.SetAlgebra.Kind.DIFFERENCE;
 import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
@@ -35,27 +34,9 @@ final class SortedSetCombinations {
                 .read("zinter", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.REPLY))
                 .read("zdiff", -3, reading, (call, out) -> combine(call, out, DIFFERENCE, Use.REPLY))
                 .read("zintercard", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.COUNT))
-                .write(
-                        "zunionstore",
-                        -4,
-                        storing,
-                        (call, out) -> combine(call, out, UNION, Use.STORE),
-                        DENY_OOM,
-                        ANY_SIZE)
-                .write(
-                        "zinterstore",
-                        -4,
-                        storing,
-                        (call, out) -> combine(call, out, INTERSECTION, Use.STORE),
-                        DENY_OOM,
-                        ANY_SIZE)
-                .write(
-                        "zdiffstore",
-                        -4,
-                        storing,
-                        (call, out) -> combine(call, out, DIFFERENCE, Use.STORE),
-                        DENY_OOM,
-                        ANY_SIZE);
+                .write("zunionstore", -4, storing, (call, out) -> combine(call, out, UNION, Use.STORE), DENY_OOM)
+                .write("zinterstore", -4, storing, (call, out) -> combine(call, out, INTERSECTION, Use.STORE), DENY_OOM)
+                .write("zdiffstore", -4, storing, (call, out) -> combine(call, out, DIFFERENCE, Use.STORE), DENY_OOM);
     }
 
     private static void combine(Call call, ReplyWriter out, Kind kind, Use use) {

@@ -1,6 +1,5 @@
 package dev.varve.redis;
 
-import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.types.End.FIRST;
@@ -78,18 +77,12 @@ final class SortedSetRanges {
                 .read("zrevrangebyscore", -4, Keys.FIRST, (call, out) -> read(call, out, By.SCORE, LAST))
                 .read("zrangebylex", -4, Keys.FIRST, (call, out) -> read(call, out, By.NAME, FIRST))
                 .read("zrevrangebylex", -4, Keys.FIRST, (call, out) -> read(call, out, By.NAME, LAST))
-                .write(
-                        "zrangestore",
-                        -5,
-                        Keys.FIRST_TWO.changingFirst(),
-                        SortedSetRanges::zrangestore,
-                        DENY_OOM,
-                        ANY_SIZE)
+                .write("zrangestore", -5, Keys.FIRST_TWO.changingFirst(), SortedSetRanges::zrangestore, DENY_OOM)
                 .read("zcount", 4, Keys.FIRST, (call, out) -> count(call, out, By.SCORE), FAST)
                 .read("zlexcount", 4, Keys.FIRST, (call, out) -> count(call, out, By.NAME), FAST)
-                .write("zremrangebyrank", 4, Keys.FIRST, SortedSetRanges::zremrangebyrank, ANY_SIZE)
-                .write("zremrangebyscore", 4, Keys.FIRST, (call, out) -> remove(call, out, By.SCORE), ANY_SIZE)
-                .write("zremrangebylex", 4, Keys.FIRST, (call, out) -> remove(call, out, By.NAME), ANY_SIZE);
+                .write("zremrangebyrank", 4, Keys.FIRST, SortedSetRanges::zremrangebyrank)
+                .write("zremrangebyscore", 4, Keys.FIRST, (call, out) -> remove(call, out, By.SCORE))
+                .write("zremrangebylex", 4, Keys.FIRST, (call, out) -> remove(call, out, By.NAME));
     }
 
     private static void read(Call call, ReplyWriter out, @Nullable By by, @Nullable End from) {

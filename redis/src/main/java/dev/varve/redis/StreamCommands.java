@@ -1,6 +1,5 @@
 package dev.varve.redis;
 
-import static dev.varve.redis.RedisCommand.Flag.ANY_SIZE;
 import static dev.varve.redis.RedisCommand.Flag.BLOCKING;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
@@ -35,7 +34,7 @@ final class StreamCommands {
                 .write("xsetid", -3, Keys.FIRST, StreamCommands::xsetid, DENY_OOM, FAST)
                 .read("xread", -4, afterStreams, StreamRead::run, BLOCKING)
                 .write("xreadgroup", -7, afterStreams, StreamRead::run, BLOCKING, TAKES)
-                .write("xgroup", -2, afterSubcommand, GroupCommands::xgroup, ANY_SIZE)
+                .write("xgroup", -2, afterSubcommand, GroupCommands::xgroup)
                 .write("xack", -4, Keys.FIRST, PendingCommands::xack, FAST)
                 .read("xpending", -3, Keys.FIRST, PendingCommands::xpending)
                 .write("xclaim", -6, Keys.FIRST, PendingCommands::xclaim, FAST, TAKES)

@@ -191,7 +191,26 @@ class AnySizeTest {
                     .doesNotContain("parts");
             assertThat(call(redis, "EXISTS k1")).isEqualTo(":0");
             assertThat(redis.call("EVAL", script, "0", "30")).startsWith(":1");
+            String add = "for i = 1, ARGV[1] do redis.call('SADD', KEYS[1], i .. ('x'):rep(900)) end return 1";
+            for (int members : new int[] {20, 40}) { // Together they exceed a batch, but their difference does not.
+                redis.call("EVAL", add, "1", "set" + members, "20");
+            }
+            redis.call("EVAL", add, "1", "set40", "40");
+            assertThat(call(redis, "SCARD set40")).isEqualTo(":40");
+            assertThat(call(redis, "SDIFFSTORE rest set40 set20")).isEqualTo(":20");
             assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
+        }
+    }
+
+    @Test
+    void aLargePipelineIsSplitAndNotLoggedInParts() throws IOException {
+        try (VarveServer server = start(new SimulatedFileSystem());
+                RedisSocket redis = connect(server)) {
+            assertThat(call(redis, "SADD level a")).isEqualTo(":1");
+            redis.sendAll(List.of(List.of("SETRANGE", "a", "20000", "x"), List.of("SETRANGE", "b", "20000", "x")));
+
+            assertThat(List.of(redis.reply(), redis.reply())).map(String::strip).containsOnly(":20001");
+            assertThat(server.store().state().partSteps()).isZero();
         }
     }
 

@@ -319,7 +319,7 @@ public final class CommandRouter {
         }
 
         void advanced(long nanos) {
-            longUntilNanos = nanos + LONG_NANOS;
+            longUntilNanos = nanos + LONG_NANOS + Math.max(0, nanos - forwardedNanos) / WaitObserver.SILENCE_DIVISOR;
             WaitObserver observer = command.observer();
             if (observer != null) {
                 observer.advanced(nanos);

@@ -576,7 +576,9 @@ class CommandRouterTest {
         assertThat(arrivals).allMatch(CommandRouter.Arrival::advances);
 
         ageMillis = ProgressCodec.NEVER;
-        passSeconds(3);
+        passSeconds(17);
+        assertThat(arrivals).allMatch(CommandRouter.Arrival::advances);
+        passSeconds(1);
         assertThat(arrivals).noneMatch(CommandRouter.Arrival::advances);
     }
 

@@ -93,6 +93,7 @@ abstract class PendingRead implements ReadRequest {
     @Override
     public final void failed(ServiceException failure) {
         connection.reading(null);
+        connection.queue().broken(); // INFO reads before it is queued.
         connection.fail(request, failure);
     }
 

@@ -10,6 +10,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Plan;
+import dev.varve.redis.RedisCall;
 import dev.varve.redis.Task;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ReadTerms;
@@ -177,13 +178,21 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         Write write = new Write();
         Set<String> carried = new HashSet<>();
         boolean returnsValues = false;
+        boolean isMarked = false;
         for (int i = 0; i < commands.size(); i++) {
             PipedCommand command = commands.get(i);
             for (int j = 0; j < command.submitted.operations().size(); j++) {
                 Operation operation = command.submitted.operations().get(j);
                 returnsValues |= operation.returnsValue();
                 raisesLevel |= !hasLevel && operation.level() >= ClusterLevel.REDIS;
-                write.add(operation instanceof EncodedOperation encoded ? form(encoded, command, carried) : operation);
+                // One call says for all that they are a pipeline. Each script must know it.
+                if (operation instanceof EncodedOperation encoded && !(isMarked && encoded instanceof RedisCall)) {
+                    EncodedOperation formed = form(encoded, command, carried);
+                    isMarked |= formed.isInPipeline();
+                    write.add(formed);
+                } else {
+                    write.add(operation);
+                }
             }
         }
         return write.continueOnFailure(returnsValues ? replyBytesMax : Integer.MAX_VALUE);
@@ -211,7 +220,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         }
         largeWriteSteps = steps;
         if (hasAdvanced) {
-            long nanos = advancedNanos;
+            long nanos = countsFromNanos();
             deadlineNanos = Math.max(deadlineNanos, nanos + connection.plans().writeNanos());
             connection.plans().advanced(nanos);
         }
@@ -219,6 +228,12 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     }
 
     // ---- From any thread ----
+
+    /** Returns when the time of the write starts again. Some steps report no progress, and grow with the write. */
+    private long countsFromNanos() {
+        long nanos = advancedNanos;
+        return nanos + Math.max(0, nanos - request().startNanos()) / WaitObserver.SILENCE_DIVISOR;
+    }
 
     @Override
     public void advanced(long nanos) {
@@ -233,7 +248,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     public long deadlineNanos(long firstNanos) {
         return !hasAdvanced || isOver() || connection.clientLeft()
                 ? firstNanos
-                : Math.max(firstNanos, advancedNanos + connection.plans().writeNanos() - MARGIN_NANOS);
+                : Math.max(firstNanos, countsFromNanos() + connection.plans().writeNanos() - MARGIN_NANOS);
     }
 
     @Override

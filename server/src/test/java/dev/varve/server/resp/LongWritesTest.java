@@ -146,13 +146,25 @@ class LongWritesTest {
     }
 
     @Test
+    void aWriteThatHasAdvancedForLongMayBeSilentForLonger() throws Exception {
+        pass(20);
+        stalled = true;
+        until("the script hangs", () -> hangs);
+        nanos.addAndGet(TimeUnit.SECONDS.toNanos(7));
+        awaitReads(loopReads, 8);
+        stalled = false;
+
+        kill();
+    }
+
+    @Test
     void aScriptThatStallsIsNotAwaitedUntilItsTimeLimit() throws Exception {
         RedisSocket behind = connect();
         send(behind, "INCR k");
         pass(4);
         stalled = true;
         until("the script hangs", () -> hangs);
-        nanos.addAndGet(TimeUnit.SECONDS.toNanos(3));
+        nanos.addAndGet(TimeUnit.SECONDS.toNanos(4));
 
         assertThat(script.reply()).startsWith("-UNKNOWN");
         assertThat(behind.reply()).startsWith("-UNKNOWN");
