@@ -207,6 +207,7 @@ final class MergeJournal {
      * @throws ConditionFailedException if a condition of the changes does not hold
      */
     void write(Position position, Changes changes) {
+        // The journal's key comes first, so that it gets the revision of the answer in a sharded cluster too.
         WriteBatch batch =
                 revision == null ? new WriteBatch().ifAbsent(key) : new WriteBatch().ifRevision(key, revision);
         changes.addTo(batch);

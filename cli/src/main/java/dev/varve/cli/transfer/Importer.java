@@ -243,7 +243,7 @@ final class Importer {
         List<Ready> batch = new ArrayList<>(items.size());
         for (Item item : items) {
             CollectionPart part = item.part();
-            if (part != null && (part.part() > 0 || hasOnlyStrings)) {
+            if (part != null && (part.part() > 0 || hasOnlyStrings || !sequence(item).isSingle())) {
                 putAlone(item, part);
                 continue;
             }
@@ -335,13 +335,7 @@ final class Importer {
                 batch.put(item.part());
             }
         }
-        String revision = client.write(batch).revision();
-        for (Ready entry : entries) {
-            Item item = entry.item();
-            if (item.part() != null) {
-                sequence(item).written(item.part(), revision);
-            }
-        }
+        client.write(batch);
     }
 
     /** Stores a part of a collection by a request of its own. */

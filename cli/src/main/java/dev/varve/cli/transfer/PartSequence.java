@@ -74,6 +74,14 @@ final class PartSequence {
         return stored.isEmpty();
     }
 
+    /**
+     * Returns whether the collection is known to have one part. Only such a part may share a batch: in a sharded
+     * cluster, the revision of a batch is not that of all its keys.
+     */
+    synchronized boolean isSingle() {
+        return isClosed && added == 1;
+    }
+
     private List<Item> whole() {
         return isClosed && stored.size() == added ? List.copyOf(stored) : List.of();
     }
@@ -90,7 +98,7 @@ final class PartSequence {
     // ---- The server ----
 
     /** Notes the revision of the write that has stored a part. */
-    void written(CollectionPart part, @Nullable String writeRevision) {
+    private void written(CollectionPart part, @Nullable String writeRevision) {
         revision = part.items().isEmpty() ? null : writeRevision;
     }
 

@@ -4,17 +4,26 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
 import dev.varve.cli.Console;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Progress;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.VarveClient;
 import dev.varve.storage.io.Ticker;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,16 +67,9 @@ class ImporterTest {
 
     @Test
     void anItemThatDoesNotFitIntoMemoryEndsTheImportAndIsNotTakenForDone() throws Exception {
-        Console console = new Console(
-                InputStream.nullInputStream(),
-                OutputStream.nullOutputStream(),
-                new PrintStream(OutputStream.nullOutputStream()),
-                false,
-                Map.of(),
-                Ticker.system());
         try (FakeServer server = new FakeServer();
                 VarveClient client = VarveClient.connect(server.url());
-                Progress progress = Progress.start(console, "import", 3, "", 1);
+                Progress progress = Progress.start(silentConsole(), "import", 3, "", 1);
                 Journal journal = Journal.open(directory.resolve("journal"), "large", false, Ticker.system())) {
             Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
             Importer importer = new Importer(client, journal, outage, progress, 1, false);
@@ -75,6 +77,92 @@ class ImporterTest {
             assertThatThrownBy(() -> importer.run(new LargeSource())).isInstanceOf(OutOfMemoryError.class);
             assertThat(journal.count()).isLessThanOrEqualTo(1);
             assertThat(server.entries).doesNotContainKey("k1".getBytes(UTF_8));
+        }
+    }
+
+    private static Console silentConsole() {
+        return new Console(
+                InputStream.nullInputStream(),
+                OutputStream.nullOutputStream(),
+                new PrintStream(OutputStream.nullOutputStream()),
+                false,
+                Map.of(),
+                Ticker.system());
+    }
+
+    /** Two strings, and a list in two parts. */
+    private static final class PartsSource implements Source {
+
+        final CompletableFuture<Void> read = new CompletableFuture<>();
+        private int next;
+
+        @Override
+        public String fingerprint() {
+            return "parts";
+        }
+
+        @Override
+        public long steps() {
+            return 4;
+        }
+
+        @Override
+        public @Nullable Item next() {
+            int ordinal = next++;
+            if (ordinal < 2) {
+                return Item.of(ordinal, ("string" + ordinal).getBytes(UTF_8), new byte[1], null, 1);
+            }
+            if (ordinal == 3) {
+                read.complete(null);
+            }
+            List<List<byte[]>> items = List.of(List.of(new byte[1]));
+            return ordinal > 3
+                    ? null
+                    : Item.of(ordinal, new CollectionPart("queue".getBytes(UTF_8), "list", ordinal - 2, items, null), 1);
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    /** With shards, the revision of a batch is not that of all its keys. So the next part could not require it. */
+    @Test
+    void theFirstOfSeveralPartsSharesNoBatch() throws Exception {
+        PartsSource source = new PartsSource();
+        List<String> batches = new CopyOnWriteArrayList<>();
+        HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 10);
+        server.createContext("/", exchange -> answer(exchange, 404, "{\"code\":\"no-such-route\",\"detail\":\"\"}"));
+        server.createContext("/put", exchange -> {
+            source.read.join(); // The further items now wait together.
+            answer(exchange, 200, "{}");
+        });
+        server.createContext("/batchput", exchange -> answer(exchange, 200, "{}"));
+        server.createContext("/v1/batch", exchange -> {
+            batches.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
+            answer(exchange, 200, "{\"revision\":\"7-" + batches.size() + "\",\"results\":[{}]}");
+        });
+        server.start();
+        try (VarveClient client = VarveClient.connect(
+                        "http://127.0.0.1:" + server.getAddress().getPort());
+                Progress progress = Progress.start(silentConsole(), "import", 4, "", 1);
+                Journal journal = Journal.open(directory.resolve("journal"), "parts", false, Ticker.system())) {
+            Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
+
+            assertThat(new Importer(client, journal, outage, progress, 1, false)
+                            .run(source)
+                            .sent())
+                    .isEqualTo(3);
+        } finally {
+            server.stop(0);
+        }
+        assertThat(batches).hasSize(2).allMatch(batch -> batch.split("\"put\"", -1).length == 2);
+        assertThat(batches.getLast()).contains("\"7-1\"");
+    }
+
+    private static void answer(HttpExchange exchange, int status, String json) throws IOException {
+        try (exchange) {
+            exchange.sendResponseHeaders(status, json.length());
+            exchange.getResponseBody().write(json.getBytes(UTF_8));
         }
     }
 }
