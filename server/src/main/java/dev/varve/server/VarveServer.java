@@ -136,7 +136,7 @@ public final class VarveServer implements AutoCloseable {
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            Consumer<ShardHost> shards = host -> Shards.install(host, ofStore, sharedReads, JobListener.NONE);
+            Consumer<ShardHost> shards = host -> Shards.install(host, ofStore, sharedReads, options.readThreads(), JobListener.NONE);
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
@@ -220,6 +220,11 @@ public final class VarveServer implements AutoCloseable {
                 || options.closedWithoutUsers()
                 || served.users().awaited() != null
                 || !served.users().known().table().anonymous().has(Right.Kind.WRITE);
+    }
+
+    /** The node of this server, for tests. */
+    ServedStore served() {
+        return served;
     }
 
     /** The certificates of its ports. */

@@ -21,11 +21,12 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Three servers of one cluster in this process, each with its HTTP port. */
+/** Some servers of one cluster, usually three, in this process, each with its HTTP port. */
 final class HttpCluster implements AutoCloseable {
 
     static final List<String> NODES = List.of("a", "b", "c");
 
+    private final List<String> nodes;
     private final Path directory;
     private final UnaryOperator<ServerOptions.Builder> options;
     private final long logRetentionBytes;
@@ -42,10 +43,17 @@ final class HttpCluster implements AutoCloseable {
     /** @param logRetentionBytes see {@link ClusterSettings} */
     HttpCluster(Path directory, UnaryOperator<ServerOptions.Builder> options, long logRetentionBytes)
             throws IOException {
+        this(directory, NODES, options, logRetentionBytes);
+    }
+
+    HttpCluster(
+            Path directory, List<String> nodes, UnaryOperator<ServerOptions.Builder> options, long logRetentionBytes)
+            throws IOException {
+        this.nodes = nodes;
         this.logRetentionBytes = logRetentionBytes;
         this.directory = directory;
         this.options = options;
-        for (String node : NODES) {
+        for (String node : nodes) {
             raft.put(node, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
             http.put(node, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
         }
@@ -62,11 +70,11 @@ final class HttpCluster implements AutoCloseable {
 
     /** Starts all nodes, and returns when they serve requests. */
     void startAll() {
-        List<CompletableFuture<Void>> starting = NODES.stream()
+        List<CompletableFuture<Void>> starting = nodes.stream()
                 .map(node -> CompletableFuture.runAsync(() -> start(node), Thread::startVirtualThread))
                 .toList();
         starting.forEach(CompletableFuture::join);
-        NODES.forEach(this::awaitReady);
+        nodes.forEach(this::awaitReady);
     }
 
     void start(String node) {
@@ -129,7 +137,7 @@ final class HttpCluster implements AutoCloseable {
             } catch (IOException e) {
                 return false;
             }
-            return NODES.contains(leader[0]);
+            return nodes.contains(leader[0]);
         });
         return leader[0];
     }

@@ -9,11 +9,13 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.counts.KeyCount;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -24,8 +26,10 @@ import org.jspecify.annotations.Nullable;
 public final class KeyValueService {
 
     private final ServedStore served;
+    private final Shards shards;
     private final ReadPool pool;
     private final SizeLimits limits;
+    private final Homes homes;
     private final KeyCounter counter;
 
     /** A level never falls. */
@@ -38,7 +42,9 @@ public final class KeyValueService {
      */
     public KeyValueService(ServedStore served, ReadPool pool) {
         this.served = served;
+        this.shards = Shards.of(served);
         this.pool = pool;
+        this.homes = new Homes(shards);
         this.limits = SizeLimits.of(served.replica().store().options());
         this.counter = new KeyCounter(pool, served::nanos);
     }
@@ -84,10 +90,22 @@ public final class KeyValueService {
 
     // ---- Writes ----
 
-    /** Returns a number that changes while this node logs or applies a large write, for which all others wait. */
-    public long largeWriteSteps() {
+    /** Tells in which shards commands lie. */
+    public Homes homes() {
+        return homes;
+    }
+
+    /**
+     * Returns a number that changes while this node logs or applies a large write, for which all others wait.
+     *
+     * @param home see {@link Homes#homeKey}
+     */
+    public long largeWriteSteps(byte[] home) {
         try {
-            return served.replica().store().state().partSteps();
+            Replica replica = shards.isSharded()
+                    ? shards.host().replica(shards.map().shardWith(home).id())
+                    : served.replica();
+            return replica == null ? 0 : replica.store().state().partSteps();
         } catch (StoreException e) { // The store is being replaced.
             return 0;
         }
@@ -95,7 +113,8 @@ public final class KeyValueService {
 
     /**
      * Makes changes, on whatever node leads. Writes of one thread with a common key take effect in the order of the
-     * calls, as long as the leader stays. The caller needs the rights of {@link CommandRights}.
+     * calls, as long as the leader stays, and unless one of them {@linkplain Homes#maySpan may span shards}. The caller
+     * needs the rights of {@link CommandRights}.
      */
     public void write(Caller caller, Write write, WriteTerms terms, WriteOutcome outcome) {
         Command command;
@@ -114,20 +133,19 @@ public final class KeyValueService {
             return;
         }
         byte[] name = terms.idempotencyKey();
-        Durability durability = terms.durability();
-        served.replica()
-                .submit(
-                        name == null ? command : command.named(RequestId.ofClient(name, command)),
-                        durability == null ? Durability.MAJORITY : durability,
-                        terms.deadlineNanos(),
-                        ended -> {
-                            if (!hasRedisLevel
-                                    && ended instanceof Outcome.Committed
-                                    && command.level() >= ClusterLevel.REDIS) {
-                                hasRedisLevel = true;
-                            }
-                            tell(caller, !command.operations().isEmpty(), ended, outcome);
-                        });
+        Command named = name == null ? command : command.named(RequestId.ofClient(name, command));
+        Consumer<Outcome> callback = ended -> {
+            if (!hasRedisLevel && ended instanceof Outcome.Committed && command.level() >= ClusterLevel.REDIS) {
+                hasRedisLevel = true;
+            }
+            tell(caller, !command.operations().isEmpty(), ended, outcome);
+        };
+        if (shards.isSharded()) {
+            shards.router().submit(named, terms.deadlineNanos(), callback);
+        } else { // If shards are enabled meanwhile, the root hands the write over.
+            Durability durability = Objects.requireNonNullElse(terms.durability(), Durability.MAJORITY);
+            served.replica().submit(named, durability, terms.deadlineNanos(), callback);
+        }
     }
 
     private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
@@ -239,13 +257,27 @@ public final class KeyValueService {
     }
 
     /**
-     * Counts the other nodes that have every write that was answered before this call.
+     * Counts the other nodes that have every write that was answered before this call. A sharded cluster counts the
+     * replicas that have one write, less one.
      *
+     * @param last the client's last write
      * @param wanted the count is reported as soon as it reaches this number, else when the wait is over
      * @param counted receives the count, on the thread of the request
      */
     public void replicas(
-            Caller caller, int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
+            Caller caller,
+            Homes.Written last,
+            int wanted,
+            long waitUntilNanos,
+            ReadTerms terms,
+            ReadRequest request,
+            IntConsumer counted) {
+        if (shards.isSharded()) {
+            Executor suspended = request.suspend();
+            IntConsumer callback = count -> suspended.execute(() -> counted.accept(count));
+            shards.router().countApplied(last.home(), last.revision(), wanted, waitUntilNanos, callback);
+            return;
+        }
         read(caller, terms, request, reading -> {
             Executor suspended = request.suspend();
             reading.replica.countApplied(

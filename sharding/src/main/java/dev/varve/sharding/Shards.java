@@ -1,6 +1,7 @@
 package dev.varve.sharding;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.sharding.catalogue.MapKeeper;
@@ -24,16 +25,16 @@ public final class Shards {
     private final ShardAdmin admin;
 
     /** The parts that a single server lacks. */
-    private record Node(ShardHost host, Environment environment, Executor blocking) {}
+    private record Node(ShardHost host, Environment environment, Executor blocking, ShardRouter router) {}
 
     private Shards() {
         this.node = null;
         this.admin = ShardAdmin.ofSingleServer();
     }
 
-    private Shards(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
-        this.node = new Node(host, environment, blocking);
+    private Shards(ShardHost host, Environment environment, Executor blocking, int threads, JobListener listener) {
         keeper.follow(host);
+        this.node = new Node(host, environment, blocking, new ShardRouter(this, host, environment.ticker(), threads));
         this.admin = ShardAdmin.start(host, keeper, environment, blocking, listener);
     }
 
@@ -41,11 +42,18 @@ public final class Shards {
      * Lets a node take part in shards. Must be called before its first replica starts. Everything ends with the node.
      *
      * @param blocking runs tasks that may wait for the disk
+     * @param threads how many threads {@code blocking} has
      */
-    public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
-        Shards shards = new Shards(host, environment, blocking, listener);
+    public static Shards install(
+            ShardHost host, Environment environment, Executor blocking, int threads, JobListener listener) {
+        Shards shards = new Shards(host, environment, blocking, threads, listener);
         host.attach(shards);
         return shards;
+    }
+
+    /** Like the other method, for an executor of unknown size. Spanning writes then run one at a time. */
+    public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
+        return install(host, environment, blocking, 1, listener);
     }
 
     /** Returns what was {@linkplain #install installed} on a node. That of a single server is never sharded. */
@@ -73,6 +81,16 @@ public final class Shards {
     /** Adds a task that runs after each change of the map. It runs on any thread, and must be quick. */
     public void onChange(Runnable listener) {
         keeper.onChange(listener);
+    }
+
+    /** Returns the router of this node's writes. A single server has none. */
+    public ShardRouter router() {
+        return node().router;
+    }
+
+    /** Returns the calls to the leaders of the shards. A single server has none. */
+    public ShardCalls calls() {
+        return router().calls();
     }
 
     /** Returns the calls of operators. */

@@ -42,6 +42,7 @@ final class HttpConnection extends Connection {
     private final BatchHandler batches;
     private final Authentication authentication;
     private @Nullable Tenant lastWriter;
+    private boolean lastWriteMaySpan;
 
     /** Null if the current request is none. */
     private @Nullable WatchHandler watching;
@@ -182,12 +183,14 @@ final class HttpConnection extends Connection {
             fail(request, Refusals.deadlineExceeded());
             return;
         }
-        if (!allAnswered() && !request.caller().tenant().equals(lastWriter)) {
-            // Only the writes of one tenant keep their order on their way to the leader.
+        boolean maySpan = server.keys().homes().maySpan(write);
+        if (!allAnswered() && (maySpan || lastWriteMaySpan || !request.caller().tenant().equals(lastWriter))) {
+            // Only the writes of one tenant keep their order on their way to the leader, and only within a shard.
             reader.whenFirst(() -> submit(request, write, terms, form));
             return;
         }
         lastWriter = request.caller().tenant();
+        lastWriteMaySpan = maySpan;
         Exchange exchange = new Exchange(this, request, reader.takeLease(), terms.durability(), form);
         exchange.submitted(write, bodyBytes, now);
         enqueue(exchange);

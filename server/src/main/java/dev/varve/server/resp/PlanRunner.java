@@ -9,6 +9,7 @@ import dev.varve.redis.Task;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
+import dev.varve.service.Homes;
 import dev.varve.service.KeyValueService;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
@@ -32,6 +33,11 @@ final class PlanRunner {
      * without one, and send the write again, which could then take effect twice.
      */
     static final long WRITE_NANOS = TimeUnit.MILLISECONDS.toNanos(2500);
+
+    /** A pipeline is cut into at most so many parts by its shards. Beyond that, one spanning command is quicker. */
+    private static final int PARTS_MAX = 4;
+
+    private static final byte[] FIRST_KEY = {};
 
     /** Receives the end of an {@link #attempt}. */
     @FunctionalInterface
@@ -59,6 +65,10 @@ final class PlanRunner {
     private boolean failing;
 
     private boolean proceeding;
+
+    // The last write that has changed something.
+    private byte[] lastHome = FIRST_KEY;
+    private long lastRevision;
 
     PlanRunner(RespConnection connection) {
         this.connection = connection;
@@ -120,6 +130,11 @@ final class PlanRunner {
     /** The time that a write may take without advancing. May be called from any thread. */
     long writeNanos() {
         return Math.min(WRITE_NANOS, connection.requestNanos());
+    }
+
+    /** Returns the last write of this connection that has changed something; its revision is 0 if there is none. */
+    Homes.Written lastWrite() {
+        return new Homes.Written(lastHome, lastRevision);
     }
 
     /** Returns whether a read is not answered yet. It may have to wait for memory. */
@@ -207,7 +222,27 @@ final class PlanRunner {
             }
             commands.add(next);
         }
+        if (keys.homes().isSharded()) {
+            for (int length = firstPart(commands, keys.homes()); commands.size() > length; ) {
+                waiting.addFirst(commands.removeLast());
+            }
+        }
         return commands;
+    }
+
+    /** Returns how many commands go first: the neighbours of one shard, or all if they have too many such parts. */
+    private static int firstPart(List<PipedCommand> commands, Homes homes) {
+        int length = commands.size();
+        int parts = 0;
+        int before = Homes.SPANNING;
+        for (int i = 0; i < commands.size() && parts <= PARTS_MAX; i++) {
+            int shard = homes.shardOf(commands.get(i).direct.operations());
+            if (i == 0 || shard != before) {
+                length = ++parts == 2 ? i : length;
+            }
+            before = shard;
+        }
+        return parts > PARTS_MAX ? commands.size() : length;
     }
 
     private static int levelOf(Plan plan) {
@@ -226,6 +261,12 @@ final class PlanRunner {
             progressNanos = nanos;
             connection.advanced(nanos);
         }
+    }
+
+    /** The pipeline has changed something. */
+    void wrote(byte[] home, long revision) {
+        lastHome = home;
+        lastRevision = revision;
     }
 
     /** The pipeline is no longer in flight. */

@@ -102,7 +102,8 @@ final class Sentinel {
                             addresses.put(node, Address.of(new String(address, StandardCharsets.UTF_8)))));
         }
         String leader = admin.leader();
-        looksWithoutLeader = leader == null ? Math.min(looksWithoutLeader + 1, ELECTION_LOOKS) : 0;
+        boolean isLed = leader != null || admin.knowsShardLeader();
+        looksWithoutLeader = isLed ? 0 : Math.min(looksWithoutLeader + 1, ELECTION_LOOKS);
         Address seen = leader == null ? own : addresses.getOrDefault(leader.substring(0, leader.indexOf('=')), own);
         if (!seen.equals(lastSeen)) { // An answer may have replaced a dead leader already.
             lastSeen = announce(seen);

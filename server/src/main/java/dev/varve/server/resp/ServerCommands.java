@@ -7,6 +7,7 @@ import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Caller;
+import dev.varve.service.Homes;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import java.util.List;
@@ -111,15 +112,16 @@ final class ServerCommands {
         long longest = connection.requestNanos() / 2;
         long asked = TimeUnit.MILLISECONDS.toNanos(timeoutMillis(arguments));
         long until = request.startNanos() + (asked == 0 ? longest : Math.min(asked, longest));
-        int certain = connection.server().majorityOthers();
         new PendingRead(connection, request) {
             @Override
             void begin(ReadTerms terms) {
+                int certain = majorityOthers(connection); // All earlier commands are answered by now.
                 connection
                         .server()
                         .keys()
                         .replicas(
                                 connection.login().caller(),
+                                connection.plans().lastWrite(),
                                 wanted <= certain ? 0 : wanted,
                                 until,
                                 terms,
@@ -136,11 +138,19 @@ final class ServerCommands {
         }.start(Consistency.LINEARIZABLE);
     }
 
+    /** Returns how many other replicas certainly have the last write of a connection. */
+    private static int majorityOthers(RespConnection connection) {
+        Homes homes = connection.server().keys().homes();
+        return homes.isSharded()
+                ? homes.majorityOthers(connection.plans().lastWrite())
+                : connection.server().majorityOthers();
+    }
+
     /** A transaction never waits. */
     static Plan waitInTransaction(RespConnection connection, Arguments arguments) {
         arguments.number(1);
         timeoutMillis(arguments);
-        int certain = connection.server().majorityOthers();
+        int certain = majorityOthers(connection);
         return Plan.reply(out -> out.integer(certain));
     }
 

@@ -49,6 +49,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     private boolean raisesLevel;
     private boolean inFlight;
 
+    /** The key by which the write has found its shard; null until it is submitted. */
+    private byte @Nullable [] home;
+
     /** When the write last advanced. Valid if {@link #hasAdvanced} is true. Any thread writes both. */
     private volatile long advancedNanos;
 
@@ -60,6 +63,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     // The outcome. Any thread writes it, before it completes this answer.
     private @Nullable List<Result> results;
     private @Nullable Problem failure;
+    private long revision;
 
     WritePipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
         super(connection, commands, deadlineNanos);
@@ -123,6 +127,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
         }
         inFlight = true;
+        home = connection.server().keys().homes().homeKey(write);
         write.observedBy(this);
         connection
                 .server()
@@ -214,7 +219,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
 
     @Override
     void tick(long now) {
-        long steps = connection.server().keys().largeWriteSteps();
+        long steps = home == null ? -1 : connection.server().keys().largeWriteSteps(home);
         if (inFlight && largeWriteSteps >= 0 && steps > largeWriteSteps) {
             advanced(now);
         }
@@ -272,7 +277,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     }
 
     @Override
-    public void committed(long revision, List<Result> found) {
+    public void committed(long committedRevision, List<Result> found) {
+        revision = committedRevision;
         ended(plain ? Collections.nCopies(operations, DONE) : found, null);
     }
 
@@ -302,6 +308,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     @Override
     protected void completed() {
         inFlight = false;
+        if (revision > 0 && home != null) {
+            connection.plans().wrote(home, revision);
+        }
         Result refusal = results == null ? DONE : results.getFirst();
         if (isOver()) {
             release(connection, commands);

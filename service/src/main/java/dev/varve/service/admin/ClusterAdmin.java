@@ -63,6 +63,12 @@ public final class ClusterAdmin {
         return served.leader();
     }
 
+    /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
+    public boolean knowsShardLeader() {
+        ShardHost host = served.shards();
+        return host != null && host.knowsLeader();
+    }
+
     /** Tells the other nodes the HTTP address of this one. To be called once, before clients are served. */
     public void advertise(String httpAddress) {
         served.advertise(httpAddress);

@@ -1,0 +1,147 @@
+package dev.varve.sharding;
+
+import dev.varve.commands.ShardLeader;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.messages.ShardCodec;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.io.Ticker;
+import java.util.function.Consumer;
+
+/** Carries the messages of locks and outcomes between the {@link ShardLeader}s of all nodes. Thread-safe. */
+final class LeaderCalls implements ShardCalls {
+
+    /** No request waits longer than three seconds at its leader. */
+    private static final long ANSWER_MILLIS = 5000;
+
+    private static final long HAND_OVER_MILLIS = 1000;
+    private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
+
+    private final Shards shards;
+    private final ShardHost host;
+    private final ShardLeaders leaders;
+    private final Ticker ticker;
+    private final ThreadShare runs;
+
+    /** @param readThreads the size of the read pool. Runs take a quarter, so that their remote reads find threads */
+    LeaderCalls(Shards shards, ShardHost host, ShardLeaders leaders, Ticker ticker, int readThreads) {
+        this.shards = shards;
+        this.host = host;
+        this.leaders = leaders;
+        this.ticker = ticker;
+        this.runs = new ThreadShare(Math.max(1, readThreads / 4));
+    }
+
+    /** Gives a replica that starts its {@link ShardLeader}, and lets that answer other nodes. */
+    void serve(ShardReplica replica) {
+        var _ = replica.requests().shard(this, runs, _ -> handOver(replica, replica.leadingTerm(), 0));
+        replica.transport()
+                .handle(
+                        MessageIds.SHARD_CALL,
+                        (_, body, reply) -> handle(
+                                replica,
+                                ShardCodec.decodeRequest(body),
+                                answer -> reply.answer(ShardCodec.encode(answer))));
+    }
+
+    /** A transfer that begins and then fails resumes the sequencer, which reads its rows again. */
+    private static void handOver(ShardReplica replica, long term, long delayMillis) {
+        Runnable transfer = () -> {
+            if (term != 0 && term == replica.leadingTerm() && replica.transferLeadership(null) != null) {
+                handOver(replica, term, HAND_OVER_MILLIS);
+            }
+        };
+        replica.transport().scheduleOnWorker(transfer, delayMillis);
+    }
+
+    /** A reader learns from the confirmation which users it must have before it checks its rights. */
+    private static void handle(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
+        ShardLeader leader = replica.requests().shardLeader();
+        if (leader == null) {
+            caller.accept(NO_LEADER);
+        } else if (request instanceof ShardRequest.Confirm) {
+            leader.handle(
+                    request,
+                    reply -> caller.accept(
+                            reply instanceof ShardReply.Done ? new ShardReply.Done(replica.usersRevision()) : reply));
+        } else {
+            leader.handle(request, caller);
+        }
+    }
+
+    @Override
+    public Descriptor shardWith(byte[] key) {
+        return shards.map().shardWith(key).descriptor();
+    }
+
+    @Override
+    public void learn(Descriptor descriptor) {
+        shards.learn(descriptor);
+    }
+
+    @Override
+    public void call(int shard, ShardRequest request, Consumer<ShardReply> reply) {
+        String leader = leaders.likely(shard);
+        ShardReplica local = host.replica(shard);
+        if (leader != null && !leader.equals(host.node())) {
+            // The envelope of shard 0 would address the node, and not the root.
+            send(local == null || shard != 0 ? host.transport(shard) : local.transport(), leader, request, reply);
+        } else if (leader != null && local != null) {
+            handle(local, request, reply);
+        } else {
+            reply.accept(NO_LEADER);
+        }
+    }
+
+    private void send(RaftTransport transport, String leader, ShardRequest request, Consumer<ShardReply> reply) {
+        CallCallback callback = new CallCallback() {
+            @Override
+            public void answered(byte[] body) {
+                end(decode(body, request));
+            }
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                end(new ShardReply.Unavailable("its leader '" + leader + "' has not answered: " + why));
+            }
+
+            private void end(ShardReply answer) {
+                if (answer instanceof ShardReply.Unavailable) {
+                    leaders.doubt(transport.shard());
+                }
+                reply.accept(answer);
+            }
+        };
+        byte[] body = ShardCodec.encode(request);
+        if (request.isUrgent()) {
+            transport.callUrgently(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
+        } else {
+            transport.call(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
+        }
+    }
+
+    private static ShardReply decode(byte[] body, ShardRequest request) {
+        try {
+            return ShardCodec.decodeReply(body, request);
+        } catch (IllegalArgumentException e) {
+            return new ShardReply.Unavailable("the answer of its leader is malformed: " + e.getMessage());
+        }
+    }
+
+    @Override
+    public void later(Runnable task, long millis) {
+        host.transport(ShardHost.NODE).schedule(task, millis);
+    }
+
+    @Override
+    public long nanos() {
+        return ticker.nanos();
+    }
+}

@@ -1,0 +1,68 @@
+package dev.varve.sharding;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.Outcome;
+import dev.varve.replication.group.Forwarding;
+import dev.varve.replication.group.LeaderSequencer;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How commands reach the leader of one shard. Replicas come and go on this node, so each command looks for one again.
+ * Thread-safe.
+ */
+final class ShardRoute extends Forwarding {
+
+    private final int shard;
+    private final ShardHost host;
+    private final ShardLeaders leaders;
+    private final LongSupplier floor;
+
+    ShardRoute(int shard, ShardHost host, int writeBytesMax, ShardLeaders leaders, LongSupplier floor) {
+        super(host.transport(shard), writeBytesMax);
+        this.shard = shard;
+        this.host = host;
+        this.leaders = leaders;
+        this.floor = floor;
+    }
+
+    @Override
+    public @Nullable String leader() {
+        String node = leaders.confirmed(shard);
+        return host.node().equals(node) ? null : node;
+    }
+
+    @Override
+    public boolean leadsHere() {
+        ShardReplica replica = host.replica(shard);
+        return replica != null && replica.requests().leadsHere();
+    }
+
+    @Override
+    public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        ShardReplica replica = host.replica(shard);
+        if (replica == null) {
+            callback.accept(new Outcome.Failed(LeaderSequencer.notLeading()));
+        } else {
+            replica.requests().decide(command, floor(), deadlineNanos, callback);
+        }
+    }
+
+    @Override
+    public boolean reportsProgress(String leader) {
+        return true;
+    }
+
+    @Override
+    protected long floor() {
+        return floor.getAsLong();
+    }
+
+    @Override
+    protected void refused() {
+        leaders.doubt(shard);
+    }
+}

@@ -1,0 +1,292 @@
+package dev.varve.sharding;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.replication.group.CommandRouter;
+import dev.varve.replication.group.GroupRequests;
+import dev.varve.replication.group.MovedCommand;
+import dev.varve.replication.members.AppliedQuestions;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Ticker;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends each write to the leader of its home: {@code docs/architecture-shards.md}. It has one {@link CommandRouter} for
+ * each shard, whether this node has a replica or not. A write whose home has moved goes on to the next router under the
+ * same name. {@link RootDrain} and {@link HomeOrder} keep the order meanwhile.
+ *
+ * <p>Until the cluster is sharded, this object sends nothing and sets no timer. Thread-safe, and never blocks.
+ */
+public final class ShardRouter {
+
+    private static final long DRAIN_MILLIS = 2;
+
+    private final Shards shards;
+    private final ShardHost host;
+    private final Ticker ticker;
+    private final ShardLeaders leaders;
+    private final LeaderCalls calls;
+    private final HomeOrder order = new HomeOrder(this::shardWith);
+    private final RootDrain<Write> drain;
+    private final Map<Integer, Lane> lanes = new ConcurrentHashMap<>();
+
+    /** The highest revision that this node has answered. */
+    private final AtomicLong floor = new AtomicLong();
+
+    /** Null until the root has started. */
+    private volatile @Nullable Root root;
+
+    /** What is needed of the latest replica of the root, also after its end. */
+    private record Root(GroupRequests requests, int writeBytesMax) {}
+
+    /** What calls one shard. It ends with the port of its transport. */
+    private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {}
+
+    /** Must be called before the first replica starts. */
+    ShardRouter(Shards shards, ShardHost host, Ticker ticker, int readThreads) {
+        this.shards = shards;
+        this.host = host;
+        this.ticker = ticker;
+        this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
+        this.calls = new LeaderCalls(shards, host, leaders, ticker, readThreads);
+        this.drain = new RootDrain<>(
+                () -> root().requests.router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), order::submit);
+        host.findLeadersBy(this::knowsLeader);
+        host.listen(new ShardHost.Listener() {
+            @Override
+            public void started(ShardReplica replica) {
+                calls.serve(replica);
+                if (replica.shard() == Descriptor.ROOT) {
+                    rootStarted(replica);
+                } else {
+                    ShardLeaders.answerFor(replica);
+                }
+            }
+
+            @Override
+            public void ended(ShardReplica replica) {}
+        });
+    }
+
+    private void rootStarted(ShardReplica replica) {
+        replica.requests().router().handOverTo(new Successor(Descriptor.ROOT));
+        root = new Root(
+                replica.requests(), ValueLimits.of(replica.store().options()).writeBytesMax());
+        lanes.forEach((shard, lane) -> {
+            if (!lane.transport.equals(host.transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
+                leaders.clear();
+                lane.router.close();
+                lane.applied.close();
+            }
+        });
+        drain.look(); // Its timer may have ended with a port.
+    }
+
+    private Root root() {
+        return Objects.requireNonNull(root, "the root has not started");
+    }
+
+    ShardCalls calls() {
+        return calls;
+    }
+
+    // ---- Writes ----
+
+    /**
+     * Submits a command of a sharded cluster; see {@link dev.varve.replication.node.Replica#submit}. Across a split,
+     * the commands of one thread keep their order if they name one and the same key.
+     */
+    public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        drain.submit(new Write(command, deadlineNanos, callback));
+    }
+
+    /** Notes a revision that a client gets from this node. Later writes through this node get higher ones. */
+    public void answered(long revision) {
+        if (revision > floor.get()) {
+            floor.accumulateAndGet(revision, Math::max);
+        }
+    }
+
+    /** A write from its submission to its answer, through any number of shards. */
+    private final class Write extends HomeOrder.Write implements Consumer<Outcome> {
+
+        private final Command command;
+        private final long deadlineNanos;
+        private final Consumer<Outcome> callback;
+
+        /** What the last router has returned; null if the write has not been sent yet. */
+        private @Nullable MovedCommand moved;
+
+        Write(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+            super(command.homeKey());
+            this.command = command;
+            this.deadlineNanos = deadlineNanos;
+            this.callback = callback;
+        }
+
+        @Override
+        void send(int shard) {
+            MovedCommand sent = moved;
+            if (ticker.nanos() - command.deadlineNanos(sent == null ? deadlineNanos : sent.deadlineNanos()) > 0) {
+                StoreException late = CommandRouter.late(); // Its client may have sent it again by now.
+                accept(sent == null ? new Outcome.Failed(late) : sent.giveUp(late));
+            } else if (sent == null) {
+                lane(shard).router.submit(command, deadlineNanos, this);
+            } else {
+                lane(shard).router.resume(sent, this);
+            }
+        }
+
+        @Override
+        public void accept(Outcome outcome) {
+            switch (outcome) {
+                case Outcome.Committed committed -> answered(committed.revision());
+                case Outcome.ConditionFailed unmet -> answered(unmet.keyRevision());
+                case Outcome.Failed _ -> {}
+            }
+            order.ended(this);
+            callback.accept(outcome);
+        }
+    }
+
+    /** Takes the commands whose homes have left a shard, or the root. */
+    private final class Successor implements MovedCommand.Successor {
+
+        private final int shard;
+
+        Successor(int shard) {
+            this.shard = shard;
+        }
+
+        @Override
+        public boolean hasMoved(Command command) {
+            return shards.isSharded() && !command.staysInShard() && shardWith(command.homeKey()) != shard;
+        }
+
+        @Override
+        public void take(MovedCommand moved, @Nullable Descriptor descriptor) {
+            if (descriptor != null) {
+                shards.learn(descriptor);
+                if (!hasMoved(moved.command())) { // The same shard would refuse it for ever.
+                    moved.callback().accept(moved.giveUp(WrongShard.failure(descriptor)));
+                    return;
+                }
+            }
+            if (moved.callback() instanceof Write write) {
+                write.moved = moved;
+                order.returned(write);
+            } else {
+                Write write = new Write(moved.command(), moved.deadlineNanos(), moved.callback());
+                write.moved = moved;
+                drain.returned(write, moved.number());
+            }
+        }
+    }
+
+    private int shardWith(byte[] key) {
+        return shards.map().shardWith(key).id();
+    }
+
+    private Lane lane(int shard) {
+        Lane known = lanes.get(shard);
+        return known != null ? known : lanes.computeIfAbsent(shard, this::newLane);
+    }
+
+    private Lane newLane(int shard) {
+        Root latest = root();
+        RaftTransport transport = host.transport(shard);
+        CommandRouter router =
+                latest.requests.routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, floor::get));
+        router.handOverTo(new Successor(shard));
+        return new Lane(transport, router, new AppliedQuestions(transport, () -> others(shard), ticker));
+    }
+
+    // ---- Leaders ----
+
+    /** Returns the node that leads a shard, perhaps this one. Returns null, and starts to ask, if it is unknown. */
+    public @Nullable String leader(int shard) {
+        return leaders.likely(shard);
+    }
+
+    /** Asks for the leader of a shard again, because a call to it has failed. */
+    public void doubt(int shard) {
+        leaders.doubt(shard);
+    }
+
+    /** Returns the nodes that have a replica of a shard, as far as this node knows. */
+    public List<String> nodes(int shard) {
+        return shards.map().nodes(shard);
+    }
+
+    private List<String> others(int shard) {
+        return nodes(shard).stream().filter(node -> !node.equals(host.node())).toList();
+    }
+
+    private boolean knowsLeader() {
+        return shards.isSharded() && shards.map().shards().stream().anyMatch(shard -> leader(shard.id()) != null);
+    }
+
+    private void leaderChanged(int shard, @Nullable String before) {
+        Lane lane = lanes.get(shard);
+        if (lane == null) {
+            return;
+        }
+        if (before != null) { // A frozen leader would answer late, and then only that the outcome is unknown.
+            Runnable giveUp = () -> {
+                if (!before.equals(leader(shard))) {
+                    lane.router.giveUpForwardedTo(before);
+                }
+            };
+            calls.later(giveUp, root().requests.answerMillis());
+        }
+        lane.router.leaderChanged();
+    }
+
+    // ---- Replicas ----
+
+    /** Returns how many replicas, besides the first one, certainly have an answered write with this home key. */
+    public int majorityOthers(byte[] home) {
+        return Math.max(0, nodes(shardWith(home)).size() - 1) / 2; // The target of a move may be among the nodes.
+    }
+
+    /**
+     * Counts the replicas, besides the first one, that have applied a revision in the shard of a key.
+     *
+     * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
+     */
+    public void countApplied(byte[] home, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        int shard = shardWith(home);
+        AppliedQuestions others = lane(shard).applied;
+        ShardReplica local = host.replica(shard);
+        Runnable withoutThisNode = () -> others.count(
+                revision,
+                wanted == Integer.MAX_VALUE ? wanted : wanted + 1,
+                deadlineNanos,
+                count -> callback.accept(Math.max(0, count - 1)));
+        if (local == null || !local.isServing()) {
+            withoutThisNode.run();
+            return;
+        }
+        local.awaitRevision(revision, deadlineNanos, failure -> {
+            if (failure == null) {
+                others.count(revision, wanted, deadlineNanos, callback);
+            } else {
+                withoutThisNode.run();
+            }
+        });
+    }
+}
