@@ -20,6 +20,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.KeyValueService;
 import dev.varve.service.NodeCursors;
 import dev.varve.service.ReadPool;
+import dev.varve.service.ShardReads;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
@@ -159,8 +160,11 @@ final class ClientPorts {
         Findings findings =
                 new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
         loops.repeat(findings::sample, Findings.SAMPLE_MILLIS);
+        ShardReads reads = new ShardReads(
+                served, pool, options.readThreads(), loops.network().memory().large());
+        reads.answerOthers(scripts, audit);
         Services present = new Services(
-                new KeyValueService(served, pool),
+                new KeyValueService(reads),
                 watches,
                 waits,
                 admin,
@@ -169,7 +173,7 @@ final class ClientPorts {
                 journal,
                 audit,
                 new MetricsPage(served, admin, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
-                insight.start(served, admin.questions(), loops, syncs, this::freeBytes, environment),
+                insight.start(served, reads, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings);
         services = present;
         journal.start(served, admin.questions());

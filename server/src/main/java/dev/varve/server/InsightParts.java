@@ -12,6 +12,8 @@ import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.service.ShardReads;
+import dev.varve.service.ShardedSpace;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.insight.SpaceCounter;
 import dev.varve.storage.io.Environment;
@@ -73,6 +75,7 @@ final class InsightParts {
      */
     Insight start(
             ServedStore served,
+            ShardReads reads,
             Questions questions,
             EventLoops loops,
             LogSyncMetrics syncs,
@@ -91,7 +94,7 @@ final class InsightParts {
                 history,
                 network.traffic().slow()::report,
                 network.traffic().busiest()::report,
-                new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count);
+                new ShardedSpace(reads, new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count)::count);
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {

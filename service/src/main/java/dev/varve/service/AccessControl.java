@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.SecretUses;
@@ -128,21 +129,29 @@ public final class AccessControl {
 
     /** Finds a caller again after users have changed or a secret has expired. */
     Caller again(Caller former) {
-        if (former.name().equals(User.ADMIN_SECRET)) {
-            return new Caller(this, table(), ADMINISTRATOR, 0, 0, former.address(), former.connection());
+        return find(former.name(), former.secretId(), former.address(), former.connection());
+    }
+
+    /** Finds the user of a read that another node has sent. That node has checked the secret. */
+    Caller sent(Sender sender) {
+        return find(sender.user(), sender.secretId(), "", sender.tenant());
+    }
+
+    private Caller find(String name, long secretId, String address, Tenant connection) {
+        if (name.equals(User.ADMIN_SECRET)) {
+            return new Caller(this, table(), ADMINISTRATOR, 0, 0, address, connection);
         }
-        if (former.isAnonymous()) {
-            return caller(null, former.address(), false, former.connection());
+        if (name.equals(User.ANONYMOUS)) {
+            return caller(null, address, false, connection);
         }
         requireUsers();
         UserTable table = table();
-        User user = table.get(former.name(), former.secretId(), this::nowMicros);
-        Secret secret = user == null ? null : user.secret(former.secretId());
+        User user = table.get(name, secretId, this::nowMicros);
+        Secret secret = user == null ? null : user.secret(secretId);
         if (user == null || secret == null) {
             throw unauthenticated();
         }
-        return new Caller(
-                this, table, user, secret.id(), secret.expiresMicros(), former.address(), former.connection());
+        return new Caller(this, table, user, secret.id(), secret.expiresMicros(), address, connection);
     }
 
     /**

@@ -16,6 +16,11 @@ public interface CountsReader extends ReadRequest {
      */
     boolean needsNew();
 
+    /** Returns whether a stale read stays stale across shards, so that it needs no leader. */
+    default boolean mayLag() {
+        return false;
+    }
+
     /** Receives one count for each element of {@link #ranges}, on the thread of the request. */
     void counts(List<KeyCount> counts);
 }

@@ -14,7 +14,7 @@ import java.util.List;
 final class ItemsRead {
 
     /** The memory of a page. Short items take several times their size as objects. */
-    private static final long PAGE_BYTES = 2 << 20;
+    static final int PAGE_BYTES = 2 << 20;
 
     private final Reading reading;
     private final byte[] key;
@@ -34,16 +34,19 @@ final class ItemsRead {
 
     private void readWith(long memoryBytes) {
         reader.withMemory(
-                memoryBytes, () -> reading.pool.run(reading.caller.tenant(), reader, () -> read(memoryBytes)));
+                memoryBytes, () -> reading.pool.run(reading.caller.tenant(), reading, () -> read(memoryBytes)));
     }
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
     private Runnable read(long memoryBytes) {
+        long marked = reading.mark();
         try (Snapshot snapshot = reading.snapshot()) {
             reading.caller.current().require(Permission.READ, key);
             StoredKeys keys = StoredKeys.of(snapshot);
             Stored stored = keys.key(key, -1, false);
-            if (stored == null) {
+            if (!reading.holds(key, stored == null)) {
+                return () -> Reading.guarded(reading, () -> reading.afterPrepared(key, () -> readWith(memoryBytes)));
+            } else if (stored == null) {
                 return reader::absent;
             }
             Head head = Head.of(stored);
@@ -74,7 +77,7 @@ final class ItemsRead {
                     ValueRead.expiresInMillis(reading.replica, stored.deadlineMicros()),
                     items,
                     members.hasNext() ? members.position() : null);
-            long revision = snapshot.revision();
+            long revision = reading.passesPrepared() ? marked : snapshot.revision();
             return () -> reader.items(page, revision, reading.lag);
         }
     }

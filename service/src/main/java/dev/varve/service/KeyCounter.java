@@ -30,12 +30,15 @@ final class KeyCounter {
     /** A tally keeps at most 128 KiB. One user needs one for each database in which it may read. */
     private static final int TALLIES_MAX = 64;
 
+    /** The tallies of each shard on the node, besides those. */
+    private static final int SHARD_TALLIES = 2;
+
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final ReadPool pool;
     private final LongSupplier ticker;
 
-    /** By their ranges; the least recently used one is first. */
+    /** By their ranges, which belong to one store at a time. The least recently used one is first. */
     @GuardedBy("this")
     private final SequencedMap<List<KeyRange>, Shared> tallies = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -46,8 +49,12 @@ final class KeyCounter {
         this.ticker = ticker;
     }
 
-    /** Makes the counts of a read. Called on the thread of its request. */
-    void count(Reading reading, CountsReader reader) {
+    /**
+     * Makes the counts of a read of the root. Called on the thread of its request.
+     *
+     * @param inShards runs in place of the answer if shards have been enabled, since the root may be trimmed then
+     */
+    void count(Reading reading, CountsReader reader, Runnable inShards) {
         User user = reading.caller.current().user();
         List<CompletableFuture<KeyCount>> counts = new ArrayList<>();
         for (List<KeyRange> asked : reader.ranges()) {
@@ -64,7 +71,9 @@ final class KeyCounter {
         Executor suspended = reader.suspend();
         var _ = CompletableFuture.allOf(counts.toArray(CompletableFuture<?>[]::new))
                 .whenComplete((_, failure) -> suspended.execute(() -> {
-                    if (failure == null) {
+                    if (reading.hasShards()) {
+                        Reading.guarded(reader, inShards);
+                    } else if (failure == null) {
                         reader.counts(
                                 counts.stream().map(CompletableFuture::join).toList());
                     } else {
@@ -73,13 +82,26 @@ final class KeyCounter {
                 }));
     }
 
+    /** Counts the keys of some ranges in the replica of a read. The result fails with a {@link ServiceException}. */
+    CompletableFuture<KeyCount> count(Reading reading, List<KeyRange> ranges) {
+        Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
+        shared(reading.store, reading.replica.overdue(), ranges).join(waiter);
+        return waiter.result;
+    }
+
+    /** Drops the tallies of a store that has been closed. */
+    @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
+    synchronized void forget(Store store) {
+        tallies.values().removeIf(shared -> shared.store == store);
+    }
+
     /** Returns the last count of the keys that a user may read in some ranges, or none. */
     synchronized KeyCount last(User user, List<KeyRange> ranges) {
         Shared shared = tallies.get(readable(user, ranges));
         return shared == null ? KeyCount.NONE : shared.last;
     }
 
-    private static List<KeyRange> readable(User user, List<KeyRange> ranges) {
+    static List<KeyRange> readable(User user, List<KeyRange> ranges) {
         return ranges.stream()
                 .flatMap(range -> ReadableRanges.of(user, range).stream())
                 .toList();
@@ -87,11 +109,13 @@ final class KeyCounter {
 
     @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
     private synchronized Shared shared(Store store, OverdueKeys overdue, List<KeyRange> ranges) {
-        if (!tallies.isEmpty() && tallies.firstEntry().getValue().store != store) {
-            tallies.clear();
-        }
+        int shard = store.state().shard();
+        tallies.entrySet()
+                .removeIf(each -> each.getValue().store != store
+                        && (each.getValue().shard == shard || each.getKey().equals(ranges)));
         Shared shared = tallies.computeIfAbsent(ranges, _ -> new Shared(store, new Tally(store, overdue, ranges)));
-        if (tallies.size() > TALLIES_MAX) {
+        if (tallies.size()
+                > TALLIES_MAX + SHARD_TALLIES * store.state().resources().shardStores()) {
             tallies.pollFirstEntry();
         }
         return shared;
@@ -101,6 +125,7 @@ final class KeyCounter {
     private final class Shared {
 
         final Store store;
+        final int shard;
         volatile KeyCount last = KeyCount.NONE;
 
         /** Used by one turn at a time. */
@@ -118,6 +143,7 @@ final class KeyCounter {
 
         Shared(Store store, Tally tally) {
             this.store = store;
+            this.shard = store.state().shard();
             this.tally = tally;
         }
 

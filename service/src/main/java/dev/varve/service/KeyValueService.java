@@ -6,6 +6,8 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.users.User;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.counts.KeyCount;
@@ -30,23 +32,30 @@ public final class KeyValueService {
     private final ReadPool pool;
     private final SizeLimits limits;
     private final Homes homes;
-    private final KeyCounter counter;
+    private final ShardReads reads;
+    private final ShardedCount counts;
 
     /** A level never falls. */
     private volatile boolean hasRedisLevel;
 
     /**
-     * A service on a store.
+     * A service on a store without shards.
      *
      * @param pool runs the reads that may wait for the disk
      */
     public KeyValueService(ServedStore served, ReadPool pool) {
-        this.served = served;
+        this(new ShardReads(served, pool, 1, new FairBudget(0, 0)));
+    }
+
+    /** A service on the node that has these reads. */
+    public KeyValueService(ShardReads reads) {
+        this.reads = reads;
+        this.served = reads.served;
         this.shards = Shards.of(served);
-        this.pool = pool;
+        this.pool = reads.pool;
         this.homes = new Homes(shards);
         this.limits = SizeLimits.of(served.replica().store().options());
-        this.counter = new KeyCounter(pool, served::nanos);
+        this.counts = new ShardedCount(reads);
     }
 
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
@@ -163,39 +172,41 @@ public final class KeyValueService {
 
     // ---- Reads ----
 
-    /** Applies operations that {@linkplain Operation#onlyReads only read}, on this node and as of one revision. */
+    /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
     public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
-        read(caller, terms, reader, reading -> new OperationsRead(reading, operations, reader).begin());
+        new RoutedOperations(reads, caller, terms, operations, reader).start();
     }
 
     /** Reads the value of a key. The caller needs the right to read it. */
     public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        read(caller, terms, reader, reading -> new ValueRead(reading, key, reader, false).begin());
+        new RoutedValue(reads, caller, terms, key, false, reader).start();
     }
 
     /** Reads the length of a value from the index. */
     public void length(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        read(caller, terms, reader, reading -> new ValueRead(reading, key, reader, true).begin());
+        new RoutedValue(reads, caller, terms, key, true, reader).start();
     }
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
-        read(
-                caller,
-                terms,
-                reader,
-                reading -> reading.whenTimeIsLogged(() -> {
-                    caller.current()
-                            .require(
-                                    Permission.READ,
-                                    query); // Rights that were revoked before the read began are gone now.
-                    reader.range(new RangeEntries(reading, query), reading.store.revision(), reading.lag);
-                }));
+        readRanges(caller, terms, reader, reading -> {
+            if (hasShards(reading)) {
+                reading.when(
+                        ShardedRange.open(reads, caller, terms, query),
+                        opened -> reader.range(
+                                new RangeEntries(reading, reads, query, opened),
+                                opened.revision(),
+                                opened.snapshots().lag()));
+            } else {
+                caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
+                reader.range(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag);
+            }
+        });
     }
 
     /** Reads one page of the members of a collection. The caller needs the right to read the key. */
     public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
-        read(caller, terms, reader, reading -> new ItemsRead(reading, query, reader).begin());
+        new RoutedItems(reads, caller, terms, query, reader).start();
     }
 
     /**
@@ -235,25 +246,32 @@ public final class KeyValueService {
     }
 
     private void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
-        read(
-                caller,
-                terms,
-                reader,
-                reading -> reading.whenTimeIsLogged(() -> {
-                    ReadableKeys keys =
-                            new ReadableKeys(reading, caller.current().user(), reader.ranges(), after);
-                    pool.run(caller.tenant(), reader, new KeysRead(keys, terms, reader, served::nanos));
-                }));
+        readRanges(caller, terms, reader, reading -> {
+            KeysRead keys = new KeysRead(reading, reads, reader, after);
+            if (hasShards(reading)) {
+                keys.beginInShard();
+            } else {
+                keys.beginInRoot();
+            }
+        });
     }
 
     /** Counts the keys in the ranges of the reader that the caller may read. Beyond 100,000 it estimates them. */
     public void count(Caller caller, ReadTerms terms, CountsReader reader) {
-        read(caller, terms, reader, reading -> reading.whenTimeIsLogged(() -> counter.count(reading, reader)));
+        readRanges(caller, terms, reader, reading -> {
+            Runnable inShards = () -> counts.count(caller, terms, reader);
+            if (hasShards(reading)) {
+                inShards.run();
+            } else {
+                reads.counter.count(reading, reader, inShards);
+            }
+        });
     }
 
     /** Returns what {@link #count} has last found for these ranges and these rights, or no keys. */
     public KeyCount lastCount(Caller caller, List<KeyRange> ranges) {
-        return counter.last(caller.current().user(), ranges);
+        User user = caller.current().user();
+        return shards.isSharded() ? counts.last(KeyCounter.readable(user, ranges)) : reads.counter.last(user, ranges);
     }
 
     /**
@@ -298,7 +316,23 @@ public final class KeyValueService {
         return served.replica().sequencerStats().expiry().expired();
     }
 
-    /** Starts a read, once the state of the store is as new as the terms demand. */
+    private boolean hasShards(Reading root) {
+        return shards.isSharded() || root.hasShards();
+    }
+
+    /** Starts a read of ranges, once the root has logged the time. Shards do that themselves, and need no root. */
+    private void readRanges(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
+        Reading.guarded(request, () -> {
+            Reading reading = new Reading(caller, served, pool, terms, request);
+            if (shards.isSharded()) {
+                read.accept(reading);
+            } else {
+                reading.whenCurrent(() -> reading.whenTimeIsLogged(() -> read.accept(reading)));
+            }
+        });
+    }
+
+    /** Starts a read of the root, once its state is as new as the terms demand. */
     private void read(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
         Reading.guarded(request, () -> {
             Reading reading = new Reading(caller, served, pool, terms, request);

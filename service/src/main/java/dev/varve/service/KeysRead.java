@@ -1,43 +1,159 @@
 package dev.varve.service;
 
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.users.ReadableRanges;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Passes keys to a reader. It gives its thread to other reads after some milliseconds, and ends at its deadline. */
+/**
+ * Passes keys to a reader. It gives its thread to other reads after some milliseconds, and ends at its deadline. It
+ * reads one shard after the other. After a split, or the loss of a replica, it goes on behind its last key.
+ */
 final class KeysRead implements ReadPool.Step {
 
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-    private final ReadableKeys keys;
-    private final ReadTerms terms;
-    private final KeysReader reader;
-    private final LongSupplier ticker;
+    /** A read of the root. */
+    private final Reading reading;
 
-    KeysRead(ReadableKeys keys, ReadTerms terms, KeysReader reader, LongSupplier ticker) {
-        this.keys = keys;
-        this.terms = terms;
+    private final ShardReads reads;
+    private final KeysReader reader;
+    private final List<KeyRange> within;
+
+    /** The keys that the reader has not got yet, apart from those up to {@link #last}. */
+    private KeyRange rest = KeyRange.all();
+
+    private byte @Nullable [] last;
+    private @Nullable ReadableKeys keys;
+
+    /** Null while no shard is read. */
+    private @Nullable ShardSnapshots shard;
+
+    /** Where the keys go on behind the shard that is read; null if no shard follows. */
+    private byte @Nullable [] nextStart;
+
+    /** @param after only keys that follow this one; null for all */
+    KeysRead(Reading reading, ShardReads reads, KeysReader reader, byte @Nullable [] after) {
+        this.reading = reading;
+        this.reads = reads;
         this.reader = reader;
-        this.ticker = ticker;
+        this.within = reader.ranges();
+        this.last = after;
+    }
+
+    private List<KeyRange> readable(Caller caller) {
+        KeyRange left = last == null ? rest : rest.after(last);
+        List<KeyRange> readable = new ArrayList<>();
+        for (KeyRange range : within) {
+            readable.addAll(ReadableRanges.of(caller.user(), ReadableRanges.intersection(range, left)));
+        }
+        return readable;
+    }
+
+    /** Reads a store without shards, which must be current. */
+    void beginInRoot() {
+        keys = new ReadableKeys(readable(reading.caller.current()), this::openInRoot);
+        reading.pool.run(reading.caller.tenant(), reader, this);
+    }
+
+    private StoredCursor openInRoot(KeyRange range) {
+        try (Snapshot now = reading.snapshot()) {
+            if (reading.descriptor().isSharded()) {
+                throw WrongShard.failure(reading.descriptor());
+            }
+            return StoredKeys.of(now).keys(range, Order.ASCENDING, false);
+        }
+    }
+
+    /** Reads the first shard that has keys for the reader. */
+    void beginInShard() {
+        reading.requireTime();
+        Caller checked = reading.caller.current();
+        List<List<KeyRange>> shards = reads.cut(readable(checked));
+        if (shards.isEmpty()) {
+            reading.pool.run(checked.tenant(), reader, reader::end);
+            return;
+        }
+        List<KeyRange> ranges = shards.getFirst();
+        ReadTerms terms = reads.inShards(reading.terms, reads.cut(within).size() > 1);
+        ShardSnapshots opened = ShardSnapshots.until(reads, terms.deadlineNanos());
+        var isOpen = new SnapshotPart(reads, checked, terms, ranges, true, SnapshotPart.UNLOCKED, 0)
+                .run()
+                .thenApply(opened::add)
+                .handle((_, failure) -> {
+                    if (failure != null && !ShardPart.isOutdated(failure)) {
+                        opened.close();
+                        throw ServiceException.ofFuture(failure);
+                    }
+                    return failure == null;
+                });
+        reading.when(isOpen, open -> {
+            if (open && checked.isCurrent()) {
+                shard = opened;
+                nextStart = shards.size() == 1 ? null : ranges.getLast().end();
+                keys = new ReadableKeys(ranges, range -> opened.keys(range, Order.ASCENDING, false));
+                opened.pool().run(checked.tenant(), reader, this);
+            } else {
+                opened.close();
+                beginInShard();
+            }
+        });
     }
 
     @Override
     public @Nullable Runnable run() {
+        ReadableKeys open = requireNonNull(keys);
         boolean goesOn = false;
         try {
-            long begin = ticker.getAsLong();
-            terms.requireTime(begin);
-            while (keys.next() && reader.key(keys.key(), keys::type)) {
-                if (ticker.getAsLong() - begin > TURN_NANOS) {
+            long begin = reads.served.nanos();
+            reading.terms.requireTime(begin);
+            while (open.next()) {
+                byte[] key = open.key();
+                if (!reader.key(key, open::type)) {
+                    return reader.end();
+                }
+                last = key;
+                if (reads.served.nanos() - begin > TURN_NANOS) {
                     goesOn = true;
                     return null;
                 }
             }
-            return reader.end();
+            if (nextStart == null) {
+                return reader.end();
+            }
+            rest = KeyRange.atLeast(nextStart);
+            return this::goOnInShard;
+        } catch (StoreException | ServiceException e) {
+            ServiceException failure = ServiceException.ofRead(e);
+            Descriptor moved = failure.moved();
+            if (moved != null) {
+                reads.shards.learn(moved);
+            } else if (shard == null || !failure.concernsReplica()) {
+                throw failure;
+            }
+            return this::goOnInShard;
         } finally {
             if (!goesOn) {
-                keys.close();
+                open.close();
+                if (shard != null) {
+                    shard.close();
+                }
             }
         }
+    }
+
+    private void goOnInShard() {
+        Reading.guarded(reader, this::beginInShard);
     }
 }

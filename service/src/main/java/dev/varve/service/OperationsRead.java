@@ -7,7 +7,9 @@ import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +35,12 @@ final class OperationsRead {
     /** Whether the last attempt has missed something in memory. */
     private boolean cold;
 
+    /** Whether the last attempt has met a foreign or prepared key. */
+    private boolean needsShards;
+
+    /** Null until the read needs locks. */
+    private @Nullable LockedSteps locks;
+
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
 
@@ -54,8 +62,35 @@ final class OperationsRead {
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
         if (results != null) {
             answer(results);
+        } else if (needsShards) {
+            detour();
         } else if (!(cold && isOneKey() && reading.triesAgain(this::begin))) {
             inPool(() -> reserve(0));
+        }
+    }
+
+    /** Locks the keys in their shards, and reads them there. */
+    void beginUnderLocks() {
+        locks = new LockedSteps(reading, reading.reads(), requireRights(), Operation.shareOf(operations));
+        inPool(() -> reserve(0));
+    }
+
+    /** Goes on after a foreign or prepared key. A read of one key needs no lock for that. */
+    private void detour() {
+        needsShards = false;
+        List<byte[]> keys = requireRights();
+        byte[] first = keys.isEmpty() ? null : keys.getFirst();
+        if (first != null) {
+            reading.requireOwn(first);
+        }
+        if (first != null
+                && reading.awaitedKey() == null
+                && reading.meetsPrepared(first)
+                && keys.stream().allMatch(key -> Arrays.equals(key, first))) {
+            reading.afterPrepared(first, this::begin);
+        } else {
+            reading.reads().shards.learn(reading.descriptor());
+            beginUnderLocks();
         }
     }
 
@@ -66,6 +101,7 @@ final class OperationsRead {
 
     /** Returns null if the operations have to wait for something. */
     private @Nullable List<Result> fromMemory(List<byte[]> keys) {
+        var _ = reading.mark();
         try (MomentKeys moment = isOneKey() ? null : reading.store.reader().moment()) {
             if (moment != null && keys.size() > 1) {
                 moment.expect(keys);
@@ -73,6 +109,7 @@ final class OperationsRead {
             return apply(ReadView.resident(reading, moment, this::fits), false);
         } catch (ReadView.Stop stop) {
             cold = stop.need == ReadView.Need.DISK;
+            needsShards = stop.need == ReadView.Need.SHARDS;
             return null;
         } catch (StoreException e) {
             if (e.kind() == StoreException.Kind.CORRUPTION) {
@@ -83,11 +120,15 @@ final class OperationsRead {
     }
 
     private void inPool(ReadPool.Step step) {
+        if (locks != null) {
+            locks.run(step);
+            return;
+        }
         ThreadShare share = Operation.shareOf(operations);
         if (share == null) { // Scripts run in the pool also if their keys are in memory.
             reader.waitsFor(ReadRequest.Wait.DISK);
         }
-        reading.pool.within(share).run(reading.caller.tenant(), reader, step);
+        reading.pool.within(share).run(reading.caller.tenant(), reading, step);
     }
 
     private boolean isOneKey() {
@@ -103,6 +144,9 @@ final class OperationsRead {
             view.nextOperation();
             results.add(operation.apply(view));
         }
+        if (locks == null) {
+            reading.requireUsers(view.caller());
+        }
         hits = view.hits();
         misses = view.misses();
         return results;
@@ -110,11 +154,12 @@ final class OperationsRead {
 
     /** Finds out from the index how much memory the values need; returns the next step. */
     private Runnable reserve(long leastBytes) {
+        StoredKeys keys = locks == null ? reading.store.reader().newest() : locks.keys();
         long bytes = 0;
         for (Operation operation : operations) {
             reading.requireTime();
             for (byte[] key : operation.keysWithValue()) {
-                Stored found = reading.store.reader().newest().find(key, false);
+                Stored found = keys.find(key, false);
                 bytes += ReadView.VALUE_BYTES + (found == null || found.isHead() ? 0 : found.length());
             }
         }
@@ -129,35 +174,46 @@ final class OperationsRead {
 
     /** Applies the operations on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
+        if (locks != null) {
+            return read(ReadView.locked(reading, locks.keys(), this::fits));
+        }
+        var _ = reading.mark();
         try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {
-            ReadView view = ReadView.waiting(reading, snapshot, this::fits);
-            try {
-                List<Result> results = apply(view, true);
-                requireRights(); // The read may have waited, and has seen what was written meanwhile.
-                return () -> answer(results);
-            } catch (ReadView.Stop stop) {
-                return switch (stop.need) {
-                    case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
-                    case TIME ->
-                        () -> Reading.guarded(reader, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
-                    case DISK, THREAD, SNAPSHOT -> {
-                        needsSnapshot = true;
-                        yield () -> inPool(this::read);
-                    }
-                };
-            }
+            return read(ReadView.waiting(reading, snapshot, this::fits));
         }
     }
 
-    /** Returns the size for the next attempt. It is never so large that the reader refuses it. */
+    private Runnable read(ReadView view) {
+        try {
+            List<Result> results = apply(view, true);
+            requireRights(); // The read may have waited, and has seen what was written meanwhile.
+            return () -> answer(results);
+        } catch (ReadView.Stop stop) {
+            return switch (stop.need) {
+                case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
+                case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
+                case SHARDS -> () -> Reading.guarded(reading, this::detour);
+                case DISK, THREAD, SNAPSHOT -> {
+                    needsSnapshot = true;
+                    yield () -> inPool(this::read);
+                }
+            };
+        }
+    }
+
     private long bytesToTry(ReadView stopped) {
-        long allowed = stopped.bytes();
         boolean grows = stopped.holdsReply() || lackedMemory; // A script finds its values one by one.
         lackedMemory = true;
+        return bytesToTry(reader, stopped.bytes(), grows);
+    }
+
+    /** Returns the size for the next attempt. It never grows so much that the reader refuses it. */
+    static long bytesToTry(ReadRequest reader, long neededBytes, boolean grows) {
+        long allowed = neededBytes;
         long refused = (grows ? GROWTH * allowed : allowed) + 1;
         for (long bytes = refused - 1; bytes > allowed; bytes = (allowed + refused) / 2) {
             try {
-                memoryFor(bytes);
+                reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
                 allowed = bytes;
             } catch (ServiceException tooLarge) {
                 refused = bytes;
@@ -174,9 +230,13 @@ final class OperationsRead {
         return reader.memoryFor((int) Math.min(bytes, Integer.MAX_VALUE));
     }
 
-    /** Returns the keys that the operations name. */
     private List<byte[]> requireRights() {
-        Caller now = reading.caller.current();
+        return requireRights(reading.caller, operations);
+    }
+
+    /** Returns the keys that the operations name. */
+    static List<byte[]> requireRights(Caller caller, List<Operation> operations) {
+        Caller now = caller.current();
         List<byte[]> keys = new ArrayList<>(operations.size());
         for (int i = 0; i < operations.size(); i++) {
             List<byte[]> named = operations.get(i).keys();

@@ -12,6 +12,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,11 +41,20 @@ public final class RangeEntries implements AutoCloseable {
     private static final List<KeyRange> WHOLE = List.of(KeyRange.prefix(new byte[0]));
 
     private final Reading reading;
+    private final ShardReads reads;
     private final Store store;
     private final RangeQuery query;
     private final List<KeyRange> readable;
     private long left;
+
+    /** The snapshot of the root, or those of the shards. */
     private @Nullable Snapshot snapshot;
+
+    private ShardedRange.@Nullable Opened shards;
+
+    /** Whether shards were enabled after the read began. The snapshot of the root may then show the trim. */
+    private boolean isRootSplit;
+
     private @Nullable ListCursor cursor;
 
     /** The head of the present key, once it was decoded. */
@@ -55,14 +65,42 @@ public final class RangeEntries implements AutoCloseable {
 
     private long part;
 
-    RangeEntries(Reading reading, RangeQuery query) {
+    /**
+     * @param reading a read of the root
+     * @param shards null if the cluster has none yet
+     */
+    RangeEntries(Reading reading, ShardReads reads, RangeQuery query, ShardedRange.@Nullable Opened shards) {
         this.reading = reading;
+        this.reads = reads;
+        this.shards = shards;
         this.store = reading.store;
         this.query = query;
-        this.readable = query.isReadableOnly()
+        this.readable = query.isReadableOnly() && shards == null
                 ? ReadableRanges.of(reading.caller.current().user(), query.keys())
                 : WHOLE;
         this.left = query.limit();
+    }
+
+    /** Returns the pool on which the next calls must run, or null for any. Never blocks. */
+    public @Nullable ReadPool pool() {
+        if (shards != null) {
+            return shards.snapshots().pool();
+        }
+        return isRootSplit ? reads.waiting : null;
+    }
+
+    /** Fixes the revision, as any first call does. Returns false if the next call needs another {@link #pool}. */
+    public boolean begin() {
+        if (shards != null || snapshot != null || isRootSplit) {
+            return true;
+        }
+        try {
+            snapshot = reading.snapshot();
+            isRootSplit = reading.descriptor().isSharded();
+        } catch (RuntimeException e) {
+            throw ServiceException.ofRead(e);
+        }
+        return !isRootSplit;
     }
 
     /** The memory for the next value or item if it is a long one, which the next step would read; else 0. */
@@ -89,7 +127,7 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = new ItemReader(key(), KeyRows.reading(StoredKeys.of(requireNonNull(snapshot)), key(), head()));
+            parts = new ItemReader(key(), KeyRows.reading(keys(), key(), head()));
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {
@@ -193,13 +231,16 @@ public final class RangeEntries implements AutoCloseable {
 
     /** The time until the key of the present entry expires; -1 if it never does. */
     public long expiresInMillis() {
-        return ValueRead.expiresInMillis(reading.replica, open().entry().deadlineMicros());
+        long deadlineMicros = open().entry().deadlineMicros();
+        return shards == null || deadlineMicros == 0
+                ? ValueRead.expiresInMillis(reading.replica, deadlineMicros)
+                : ValueRead.millisUntil(deadlineMicros, shards.snapshots().timeMicros(key()));
     }
 
     /** The revision of the state that is read. */
     public long revision() {
         open();
-        return requireNonNull(snapshot).revision();
+        return shards == null ? requireNonNull(snapshot).revision() : shards.revision();
     }
 
     /** The same revision as clients see it. */
@@ -215,13 +256,39 @@ public final class RangeEntries implements AutoCloseable {
         if (snapshot != null) {
             snapshot.close();
         }
+        if (shards != null) {
+            shards.snapshots().close();
+        }
+    }
+
+    private StoredKeys keys() {
+        return shards == null ? StoredKeys.of(requireNonNull(snapshot)) : shards.snapshots();
     }
 
     private ListCursor open() {
-        if (cursor == null) {
-            snapshot = reading.snapshot();
-            cursor = new ListCursor(StoredKeys.of(snapshot), query, readable);
+        if (cursor != null) {
+            return cursor;
         }
+        var _ = begin();
+        if (isRootSplit && shards == null) {
+            requireNonNull(snapshot).close();
+            shards = openShards();
+        }
+        if (shards != null) {
+            shards.snapshots().claim();
+        }
+        cursor = new ListCursor(
+                keys(), query, shards == null ? readable : shards.snapshots().ranges());
         return cursor;
+    }
+
+    private ShardedRange.Opened openShards() {
+        reads.shards.learn(reading.descriptor());
+        try {
+            return ShardedRange.open(reads, reading.caller, reading.terms, query)
+                    .join();
+        } catch (CompletionException e) {
+            throw ServiceException.ofFuture(e);
+        }
     }
 }

@@ -18,6 +18,15 @@ public record ReadTerms(
         @Nullable RevisionToken known,
         long deadlineNanos) {
 
+    /** Refuses a least revision that another incarnation of the store has counted. */
+    void requireIncarnation(long incarnation) {
+        if (least != null && least.incarnation() != incarnation) {
+            throw new ServiceException(
+                    ServiceException.Kind.OTHER_INCARNATION,
+                    "the least revision was counted by another incarnation of the store");
+        }
+    }
+
     /** Ends a long read whose deadline has passed. */
     void requireTime(long nowNanos) {
         if (nowNanos - deadlineNanos > 0) {

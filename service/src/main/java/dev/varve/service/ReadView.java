@@ -63,7 +63,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         /** The decision of the log whether a key has expired. */
         TIME,
         /** A snapshot, since a write has come between the reads. */
-        SNAPSHOT
+        SNAPSHOT,
+        /** Another shard, or the finish of a spanning write. */
+        SHARDS
     }
 
     /** Ends the operations. */
@@ -82,6 +84,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private final Caller caller;
     private final StoredKeys keys;
     private final @Nullable Snapshot snapshot;
+    private final @Nullable LockedKeys locked;
     private final boolean isFixed;
     private final boolean resident;
     private final LongPredicate fits;
@@ -121,15 +124,16 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private int hits;
     private int misses;
 
-    /** Without a moment and a snapshot, the view reads the newest state. */
+    /** Without a moment, locks and a snapshot, the view reads the newest state. */
     private ReadView(
             Reading reading,
-            @Nullable MomentKeys moment,
+            @Nullable StoredKeys given,
             @Nullable Snapshot snapshot,
             boolean resident,
             LongPredicate fits) {
-        StoredKeys fixed = snapshot == null ? moment : StoredKeys.of(snapshot);
+        StoredKeys fixed = snapshot == null ? given : StoredKeys.of(snapshot);
         this.snapshot = snapshot;
+        this.locked = given instanceof LockedKeys underLocks ? underLocks : null;
         this.reading = reading;
         this.caller = reading.caller.current();
         this.keys = fixed == null ? reading.store.reader().newest() : fixed;
@@ -152,6 +156,16 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** Like {@link #resident}, for a thread that may wait for the disk. */
     static ReadView waiting(Reading reading, @Nullable Snapshot snapshot, LongPredicate fits) {
         return new ReadView(reading, null, snapshot, false, fits);
+    }
+
+    /** Like {@link #waiting}, for keys of any shards. Their leaders have judged the deadlines. */
+    static ReadView locked(Reading reading, LockedKeys keys, LongPredicate fits) {
+        return new ReadView(reading, keys, null, false, fits);
+    }
+
+    /** Returns the user whose rights the view checks. */
+    Caller caller() {
+        return caller;
     }
 
     /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
@@ -196,7 +210,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public long revision(byte[] key) {
         caller.require(Permission.READ, key);
-        Stored found = checked(keys.find(key, resident));
+        Stored found = checked(key, keys.find(key, resident));
         return found == null ? 0 : found.revision();
     }
 
@@ -207,7 +221,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             return head;
         }
         caller.require(Permission.READ, key);
-        Stored found = checked(keys.key(key, lengthMax, resident));
+        Stored found = checked(key, keys.key(key, lengthMax, resident));
         count(key, found != null);
         if (found != null && found.isHead()) {
             headKey = key;
@@ -238,8 +252,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return misses;
     }
 
-    private @Nullable Stored checked(@Nullable Stored found) {
-        if (found != null && found.isCold()) {
+    private @Nullable Stored checked(byte[] key, @Nullable Stored found) {
+        if (locked == null && reading.checksKeys() && !mayShow(key)) {
+            throw new Stop(Need.SHARDS);
+        } else if (found != null && found.isCold()) {
             throw new Stop(Need.DISK);
         } else if (found != null) {
             requireTime(found.deadlineMicros());
@@ -247,8 +263,15 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return found;
     }
 
+    /** Returns whether a key that was just read is the shard's own, and no spanning write may have changed it. */
+    private boolean mayShow(byte[] key) {
+        byte[] awaited = reading.hasTime() ? null : reading.awaitedKey();
+        return reading.descriptor().has(key)
+                && (awaited == null ? !reading.meetsPrepared(key) : Arrays.equals(key, awaited));
+    }
+
     private void requireTime(long deadlineMicros) {
-        if (deadlineMicros == 0 || (isFixed && !resident && reading.hasTime())) {
+        if (deadlineMicros == 0 || locked != null || (isFixed && !resident && reading.hasTime())) {
             return;
         }
         if (latestMicros < 0 || !isFixed) {
@@ -270,7 +293,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             RowSource stored = new StoredRows(keys, this);
             rows = KeyRows.open(key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, this);
         }
-        opened = snapshot == null ? null : Map.entry(key, rows);
+        opened = snapshot == null && locked == null ? null : Map.entry(key, rows);
         return rows;
     }
 
@@ -285,7 +308,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public @Nullable Buckets counts(CountRequest request) {
-        if (snapshot == null) {
+        if (locked != null) {
+            return locked.counts(request, tenant(), this);
+        } else if (snapshot == null) {
             needThread();
             throw new Stop(Need.SNAPSHOT);
         }
@@ -324,6 +349,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         scans = limit;
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
             try (StoredCursor cursor = keys.keys(readable, Order.ASCENDING, false)) {
+                if (locked == null
+                        && reading.checksKeys()
+                        && (!reading.descriptor().has(readable) || reading.meetsPrepared(readable))) {
+                    throw new Stop(Need.SHARDS);
+                }
                 while (StoredRows.next(cursor, this)) {
                     spend(1);
                     byte[] key = cursor.key();

@@ -1,21 +1,48 @@
 package dev.varve.service;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.ShardView;
+import dev.varve.commands.shards.WrongShard;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One read of a client: its store and its terms, and the steps by which it waits for a state that is new enough. If
  * another store replaces this one meanwhile, the read fails, since this one is closed then. One thread at a time.
+ *
+ * <p>In a cluster a split may take the keys away at any time. So a read {@linkplain #mark marks} the state, reads, and
+ * only <em>then</em> checks the descriptor, the prepared keys and the users. It stands for its request, so that a
+ * {@link RoutedRead} can begin again after such a failure.
  */
-final class Reading {
+final class Reading implements ReadRequest {
+
+    /** A replica of a shard that is not current after so long has lost its leader. Another one may have it. */
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The home of a prepared row that stays for longer has no leader. */
+    private static final long PREPARED_MILLIS_MAX = 2000;
+
+    /** Only shards have such revisions, which are microseconds since 1970. */
+    private static final long SHARD_REVISION_MIN = 1L << 50;
 
     final Caller caller;
     final Replica replica;
@@ -23,6 +50,21 @@ final class Reading {
     final ReadPool pool;
     final ReadTerms terms;
     private final ReadRequest request;
+
+    /** Null if nobody repeats the read. Then its caller checks the descriptor. */
+    private final @Nullable RoutedRead routed;
+
+    /** Null on a single server. */
+    private final @Nullable ShardView view;
+
+    /** The replica, if it is that of a shard and not the root. */
+    private final @Nullable ShardReplica shard;
+
+    /** The revision that was visible at the last {@link #mark}. */
+    private long marked;
+
+    /** The key whose prepared rows the read has waited for, or null. */
+    private byte @Nullable [] awaitedKey;
 
     /** By how many log entries this node was behind the leader; -1 if that is unknown. */
     long lag = -1;
@@ -33,29 +75,63 @@ final class Reading {
 
     /** @throws StoreException if the node has no store now */
     Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
+        this(caller, served.replica(), pool, terms, request);
+    }
+
+    /** Creates a read of a replica whose views check neither the descriptor nor the prepared keys. */
+    Reading(Caller caller, Replica replica, ReadPool pool, ReadTerms terms, ReadRequest request) {
+        this(caller, replica, pool, terms, request, null);
+    }
+
+    Reading(RoutedRead routed, Replica replica) {
+        this(routed.caller, replica, routed.reads.pool, routed.terms, routed.request, routed);
+    }
+
+    private Reading(
+            Caller caller,
+            Replica replica,
+            ReadPool pool,
+            ReadTerms terms,
+            ReadRequest request,
+            @Nullable RoutedRead routed) {
+        ShardReplica group = replica instanceof ShardReplica member ? member : null;
         this.caller = caller;
-        this.replica = served.replica();
+        this.replica = replica;
         this.store = replica.store();
         this.pool = pool;
         this.terms = terms;
         this.request = request;
+        this.routed = routed;
+        this.view = group == null ? null : group.shardView();
+        this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
     }
 
     /** Goes on once the state of the store is as new as the terms demand. */
     void whenCurrent(Runnable then) {
         RevisionToken least = terms.least();
-        if (least != null && least.incarnation() != store.incarnation()) {
-            throw new ServiceException(
-                    ServiceException.Kind.OTHER_INCARNATION,
-                    "the least revision was counted by another incarnation of the store");
-        } else if (least != null && least.revision() > store.revision()) {
-            request.waitsFor(ReadRequest.Wait.REVISION);
-            await(
-                    done -> replica.awaitRevision(least.revision(), terms.deadlineNanos(), done),
-                    () -> whenConsistent(then));
-        } else {
+        if (least == null) {
             whenConsistent(then);
+            return;
         }
+        terms.requireIncarnation(store.incarnation());
+        if (least.revision() <= store.revision()) {
+            whenConsistent(then);
+        } else if (view == null || least.revision() < SHARD_REVISION_MIN) {
+            whenReached(least, then);
+        } else { // This node may have yet to learn of the shards. Its root would reach their revisions only late.
+            await(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, terms.deadlineNanos(), done), () -> {
+                if (descriptor().isSharded()) {
+                    then.run();
+                } else {
+                    whenReached(least, then);
+                }
+            });
+        }
+    }
+
+    private void whenReached(RevisionToken least, Runnable then) {
+        request.waitsFor(ReadRequest.Wait.REVISION);
+        await(done -> replica.awaitRevision(least.revision(), terms.deadlineNanos(), done), () -> whenConsistent(then));
     }
 
     private void whenConsistent(Runnable then) {
@@ -63,8 +139,17 @@ final class Reading {
             lag = replica.lag();
             then.run();
         } else {
-            await(done -> replica.awaitCurrent(terms.consistency(), terms.deadlineNanos(), done), then);
+            await(done -> replica.awaitCurrent(terms.consistency(), patience(), done), then);
         }
+    }
+
+    /** Returns until when the read waits for this replica. */
+    private long patience() {
+        return shard == null || routed == null ? terms.deadlineNanos() : patience(terms, nanos());
+    }
+
+    static long patience(ReadTerms terms, long nowNanos) {
+        return nowNanos + Math.min(PATIENCE_NANOS, terms.deadlineNanos() - nowNanos);
     }
 
     /** Returns whether a key with this deadline, 0 for none, may have expired; see {@link OverdueKeys}. */
@@ -97,10 +182,10 @@ final class Reading {
         if (overdue.mayNeedTime(micros)) {
             pool.run(
                     caller.tenant(),
-                    request,
+                    this,
                     () -> overdue.needsTime(micros)
                             ? () -> await(done -> replica.awaitTime(terms.deadlineNanos(), done), then)
-                            : () -> guarded(request, then));
+                            : () -> guarded(this, then));
         } else {
             then.run();
         }
@@ -119,7 +204,7 @@ final class Reading {
         }
         triedAgain = true;
         request.waitsFor(ReadRequest.Wait.DISK);
-        request.suspend().execute(() -> guarded(request, step));
+        request.suspend().execute(() -> guarded(this, step));
         return true;
     }
 
@@ -145,7 +230,274 @@ final class Reading {
         terms.requireTime(nanos());
     }
 
+    // ---- Shards ----
+
+    /** Returns the node's reads. Only a routed read knows them. */
+    ShardReads reads() {
+        return requireNonNull(routed).reads;
+    }
+
+    /** Returns the descriptor as of now, or that of all keys on a single server. */
+    Descriptor descriptor() {
+        return view == null ? Descriptor.UNSHARDED : view.descriptor();
+    }
+
+    /** Returns whether the store is that of a shard, or of a root that has given its keys to one. */
+    boolean hasShards() {
+        return store.state().isSharded();
+    }
+
+    /** Returns whether a split or a prepared row can concern what this read shows. */
+    boolean checksKeys() {
+        return view != null && routed != null;
+    }
+
+    boolean isInShard() {
+        return shard != null;
+    }
+
+    boolean isStale() {
+        return terms.consistency() == Consistency.STALE;
+    }
+
+    long settledRevision() {
+        return store.state().settledRevision();
+    }
+
+    /**
+     * Notes the state before a read.
+     *
+     * @return the revision for the answer. A read that may pass a prepared row has all writes up to the settled one
+     */
+    long mark() {
+        if (shard == null) {
+            marked = store.revision();
+            return marked;
+        }
+        long settled = settledRevision();
+        marked = store.revision();
+        return passesPrepared() ? settled : marked;
+    }
+
+    /** Returns whether the read may show a key although a prepared row has it. */
+    boolean passesPrepared() {
+        return shard != null && (awaitedKey != null || isStale());
+    }
+
+    /** Ends the read if the shard does not have a key. The {@link RoutedRead} then finds the shard that has it. */
+    void requireOwn(byte[] key) {
+        if (!descriptor().has(key)) {
+            throw WrongShard.failure(descriptor());
+        }
+    }
+
+    void requireOwn(KeyRange range) {
+        if (!descriptor().has(range)) {
+            throw WrongShard.failure(descriptor());
+        }
+    }
+
+    /** Ends the read if this node lacks the users for what the shard shows by now. Otherwise it counts as answered. */
+    void requireUsers() {
+        if (shard == null) {
+            return;
+        } else if (!shard.hasUsers()) {
+            throw usersChanged();
+        }
+        reads().shards.router().answered(store.revision());
+    }
+
+    /** Like {@link #requireUsers()}, for a read that has used the rights of a caller. */
+    void requireUsers(Caller checked) {
+        requireUsers();
+        if (shard != null && !checked.isCurrent()) {
+            throw usersChanged();
+        }
+    }
+
+    private static StoreException usersChanged() {
+        return new StoreException(StoreException.Kind.NO_LEADER, "the users have changed during the read; try again");
+    }
+
+    private boolean minds() {
+        return shard != null && !isStale() && !reads().has(ShardReads.PlantedBug.IGNORES_PREPARED);
+    }
+
+    /** Returns whether a prepared row may have had a key since the {@link #mark}. A stale read does not mind. */
+    boolean meetsPrepared(byte[] key) {
+        return view != null && view.prepared().mayHave(key, marked) && minds();
+    }
+
+    boolean meetsPrepared(KeyRange range) {
+        return view != null && view.prepared().mayHave(range, marked) && minds();
+    }
+
+    /**
+     * Returns the key whose prepared rows the read has waited for, or null. A later row is decided after the read
+     * began, so a read of this key <em>alone</em> may show the former value. But it must not take the key as expired,
+     * since a prepared key expires after its finish.
+     */
+    byte @Nullable [] awaitedKey() {
+        return awaitedKey;
+    }
+
+    /**
+     * Checks a key after it was read, if the read has no other key.
+     *
+     * @param mayHaveExpired whether the read has taken the key as absent because of its deadline, or may have
+     * @return false if the read must be repeated {@link #afterPrepared}
+     */
+    boolean holds(byte[] key, boolean mayHaveExpired) {
+        if (!checksKeys()) {
+            return true;
+        }
+        requireOwn(key);
+        if (shard == null) {
+            return true;
+        }
+        requireUsers();
+        caller.current().require(Permission.READ, key);
+        return (awaitedKey != null && !mayHaveExpired) || !meetsPrepared(key);
+    }
+
+    void afterPrepared(byte[] key, Runnable then) {
+        requireTime();
+        awaitedKey = key;
+        afterPrepared(List.of(KeyRange.closed(key, key)), then);
+    }
+
+    /** Goes on once the rows are finished that are prepared by now, and have a key of some ranges. */
+    void afterPrepared(List<KeyRange> ranges, Runnable then) {
+        var _ = mark();
+        List<KeyRange> awaited = ranges.stream().filter(this::meetsPrepared).toList();
+        if (awaited.isEmpty()) {
+            then.run();
+            return;
+        }
+        await(
+                done -> {
+                    AtomicBoolean ended = new AtomicBoolean();
+                    AtomicInteger left = new AtomicInteger(awaited.size());
+                    Runnable finished = () -> {
+                        if (left.decrementAndGet() == 0 && !ended.getAndSet(true)) {
+                            done.accept(null);
+                        }
+                    };
+                    List<Runnable> cancels = awaited.stream()
+                            .map(range -> requireNonNull(view).prepared().await(range, finished))
+                            .toList();
+                    Runnable late = () -> {
+                        if (!ended.getAndSet(true)) {
+                            cancels.forEach(Runnable::run);
+                            done.accept(stalled());
+                        }
+                    };
+                    reads().later(late, PREPARED_MILLIS_MAX);
+                },
+                then);
+    }
+
+    /** A replica that has lost its leader does not learn of the finish, but another one may. */
+    private StoreException stalled() {
+        return new StoreException(
+                requireNonNull(shard).isServing() ? StoreException.Kind.BLOCKED : StoreException.Kind.NO_LEADER,
+                "a key is locked by a write across shards whose outcome has been open for more than two seconds. Try"
+                        + " again when all its shards have a leader (`varve shards list`)");
+    }
+
+    /** Goes on once this replica has applied a revision of its own shard. */
+    void whenApplied(long revision, Runnable then) {
+        if (store.revision() >= revision) {
+            then.run();
+        } else {
+            await(done -> replica.awaitRevision(revision, patience(), done), then);
+        }
+    }
+
+    /** Goes on once this replica has a revision. If it is lower, the leader raises the shard. */
+    void whenRaised(long floor, Runnable then) {
+        if (shard == null || store.revision() >= floor) {
+            then.run();
+            return;
+        }
+        int id = shard.shard();
+        await(
+                done -> reads().shards.calls().call(id, new ShardRequest.Raise(floor), reply -> {
+                    done.accept(
+                            switch (reply) {
+                                case ShardReply.Done _ -> null;
+                                case ShardReply.Failed failed -> failed.failure();
+                                default ->
+                                    new StoreException(
+                                            StoreException.Kind.NO_LEADER,
+                                            "shard " + id + " lies within the range, and has no leader");
+                            });
+                }),
+                () -> whenApplied(floor, then));
+    }
+
+    /** Returns whether another replica of the shard, or this one a little later, may answer after a failure. */
+    boolean mayTryElsewhere(ServiceException failure) {
+        return shard != null
+                && (failure.kind() == ServiceException.Kind.NO_LEADER
+                        || (failure.concernsReplica() && !shard.isServing()));
+    }
+
+    // ---- As the request ----
+
+    @Override
+    public void waitsFor(Wait wait) {
+        request.waitsFor(wait);
+    }
+
+    @Override
+    public Executor suspend() {
+        return request.suspend();
+    }
+
+    @Override
+    public long memoryFor(int valueBytes) {
+        return request.memoryFor(valueBytes);
+    }
+
+    @Override
+    public void withMemory(long bytes, Runnable then) {
+        request.withMemory(bytes, then);
+    }
+
+    @Override
+    public void failed(ServiceException failure) {
+        if (routed == null) {
+            request.failed(failure);
+        } else {
+            routed.failed(this, failure);
+        }
+    }
+
+    // ---- Steps ----
+
+    /** Goes on with a result, on the thread of the request. */
+    <T> void when(CompletableFuture<T> result, Consumer<T> then) {
+        Executor suspended = suspend();
+        var _ = result.whenComplete((value, failure) -> suspended.execute(() -> guarded(this, () -> {
+            if (failure != null) {
+                throw ServiceException.ofFuture(failure);
+            }
+            then.accept(value);
+        })));
+    }
+
+    /** Goes on once this replica has applied all writes that were answered before this call. */
+    void afterRound(Runnable then) {
+        await(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, patience(), done), then);
+    }
+
     private void await(Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
+        await(this, begin, then);
+    }
+
+    /** Suspends a request until a callback is called. A failure ends the request. */
+    static void await(ReadRequest request, Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
         Executor suspended = request.suspend();
         begin.accept(failure -> suspended.execute(() -> guarded(request, () -> {
             if (failure != null) {

@@ -1,8 +1,13 @@
 package dev.varve.service;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.commands.operations.WrongType;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.StoreException;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,7 +108,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** Has no stack trace: the cause has one, and an overloaded server must not spend its time on others. */
-    private ServiceException(Kind kind, String message, @Nullable Throwable cause) {
+    ServiceException(Kind kind, String message, @Nullable Throwable cause) {
         this(kind, message, cause, cause instanceof CompactedException compacted ? compacted.oldest() : 0);
     }
 
@@ -121,6 +126,22 @@ public final class ServiceException extends RuntimeException {
     /** The kind of the failure. */
     public Kind kind() {
         return kind;
+    }
+
+    /** Returns the descriptor of a shard that does not have the key of the request, or null. */
+    @Nullable
+    Descriptor moved() {
+        return getCause() instanceof StoreException failure ? WrongShard.of(failure) : null;
+    }
+
+    /** Returns whether a read has failed only because of the replica that it has asked. */
+    boolean concernsReplica() {
+        return kind == Kind.NO_LEADER || kind == Kind.STOPPING || kind == Kind.NOT_READY;
+    }
+
+    /** Like {@link #ofRead}, for the failure of a future. */
+    static ServiceException ofFuture(@Nullable Throwable failure) {
+        return ofRead(requireNonNull(failure instanceof CompletionException ? failure.getCause() : failure));
     }
 
     /** The failure of a write. */

@@ -32,6 +32,8 @@ final class ValueRead {
     /** A revision of the key that has not expired, whatever the clock says; 0 for none. */
     private long live;
 
+    private boolean isFromElsewhere;
+
     ValueRead(Reading reading, byte[] key, ValueReader reader, boolean lengthOnly) {
         RevisionToken token = reading.terms.known();
         this.reading = reading;
@@ -45,7 +47,7 @@ final class ValueRead {
     /** Answers at once if the value is in memory, or gets what is missing and reads again. */
     void begin() {
         requireRight();
-        long revision = store.revision(); // Before the lookup, which then sees at least this revision.
+        long revision = reading.mark(); // Before the lookup, which then sees at least this revision.
         Stored indexed = known > 0 || lengthOnly ? indexed(true) : null;
         if (indexed != null && suffices(indexed)) {
             tellIndexed(indexed, revision);
@@ -71,7 +73,7 @@ final class ValueRead {
 
     private void readInPool() {
         reader.waitsFor(ReadRequest.Wait.DISK);
-        reading.pool.run(reading.caller.tenant(), reader, this::read);
+        reading.pool.run(reading.caller.tenant(), reading, this::read);
     }
 
     /** Returns whether the index has all that the reader needs. */
@@ -88,8 +90,19 @@ final class ValueRead {
         reading.caller.current().require(Permission.READ, key);
     }
 
+    /** Returns false if a spanning write may have changed the key. The read then starts again after its finish. */
+    private boolean holds(boolean hasExpired) {
+        if (reading.holds(key, hasExpired)) {
+            return true;
+        }
+        reading.afterPrepared(key, this::begin);
+        return false;
+    }
+
     private void tellIndexed(Stored indexed, long revision) {
-        if (!isKnown(indexed)) {
+        if (!holds(false)) {
+            return;
+        } else if (!isKnown(indexed)) {
             tellLength(indexed.length(), new KeyVersion(indexed.revision(), indexed.deadlineMicros()), revision);
         } else if (isLive(known, indexed.deadlineMicros())) {
             reader.unchanged(known, expiresInMillis(reading.replica, indexed.deadlineMicros()));
@@ -109,7 +122,9 @@ final class ValueRead {
 
     private void tell(Lookup lookup, long revision) {
         Entry entry = lookup.entry();
-        if (entry == null) {
+        if (!holds(false)) {
+            return;
+        } else if (entry == null) {
             reader.absent();
         } else if (lengthOnly) {
             tellLength(entry.value().length, new KeyVersion(entry.revision(), lookup.deadlineMicros()), revision);
@@ -130,12 +145,19 @@ final class ValueRead {
         }
         reading.whenTimeIsLogged(
                 deadlineMicros,
-                () -> reading.pool.run(reading.caller.tenant(), reader, () -> {
+                () -> reading.pool.run(reading.caller.tenant(), reading, () -> {
                     reading.requireTime();
+                    var _ = reading.mark();
                     live = reading.replica.overdue().revision(store, key, reading.terms.consistency());
-                    return live == 0 ? reader::absent : () -> Reading.guarded(reader, this::begin);
+                    return () -> Reading.guarded(reading, live == 0 ? this::tellExpired : this::begin);
                 }));
         return false;
+    }
+
+    private void tellExpired() {
+        if (holds(true)) {
+            reader.absent();
+        }
     }
 
     /** Returns false if a value of this length needs more memory. It is then read again when there is some. */
@@ -146,30 +168,34 @@ final class ValueRead {
         }
         reader.withMemory(needed, () -> {
             reservedBytes = needed;
-            Reading.guarded(reader, this::begin);
+            Reading.guarded(reading, this::begin);
         });
         return false;
     }
 
     /** Returns the time until a key expires, on the clock of this node; -1 if its deadline is 0. */
     static long expiresInMillis(Replica replica, long deadlineMicros) {
-        return deadlineMicros == 0 ? -1 : Math.max(0, (deadlineMicros - replica.timeMicros()) / 1_000);
+        return deadlineMicros == 0 ? -1 : millisUntil(deadlineMicros, replica.timeMicros());
+    }
+
+    static long millisUntil(long deadlineMicros, long nowMicros) {
+        return Math.max(0, (deadlineMicros - nowMicros) / 1_000);
     }
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
-        long revision = store.revision();
+        long revision = reading.mark();
         Stored indexed = indexed(false);
         if (indexed != null && suffices(indexed)) {
             requireRight();
-            return () -> Reading.guarded(reader, () -> tellIndexed(indexed, revision));
+            return () -> Reading.guarded(reading, () -> tellIndexed(indexed, revision));
         }
         if (indexed != null && reader.memoryFor(indexed.length()) > reservedBytes) {
             return () -> hasMemory(indexed.length());
         }
         Lookup found;
         try {
-            found = wherever(revision);
+            found = wherever();
         } catch (StoreException e) {
             if (!e.isWrongType()) {
                 throw e;
@@ -177,7 +203,10 @@ final class ValueRead {
             return refuseCollection();
         }
         requireRight();
-        return () -> Reading.guarded(reader, () -> tell(found, revision));
+        Runnable tell = () -> tell(found, revision);
+        // The other replica may have trimmed the key. Then this one learns of the split.
+        boolean mayBeTrimmed = isFromElsewhere && found.entry() == null && reading.isInShard();
+        return () -> Reading.guarded(reading, mayBeTrimmed ? () -> reading.afterRound(tell) : tell);
     }
 
     /** Returns the step that names the type of the key, unless the key has expired or was replaced meanwhile. */
@@ -185,10 +214,10 @@ final class ValueRead {
         Stored stored = store.reader().newest().key(key, -1, false);
         Head head = Head.of(stored);
         requireRight();
-        return () -> Reading.guarded(reader, () -> {
+        return () -> Reading.guarded(reading, () -> {
             if (stored == null || head == null) {
                 begin();
-            } else if (isLive(stored.revision(), stored.deadlineMicros())) {
+            } else if (holds(false) && isLive(stored.revision(), stored.deadlineMicros())) {
                 throw WrongType.of(key, head.type());
             }
         });
@@ -205,13 +234,15 @@ final class ValueRead {
     }
 
     /** Reads the key here, or from another replica if it is damaged here. */
-    private Lookup wherever(long revision) {
+    private Lookup wherever() {
+        long revision = store.revision();
         try {
             return store.find(key);
         } catch (StoreException e) {
             if (e.kind() != StoreException.Kind.CORRUPTION) {
                 throw e;
             }
+            isFromElsewhere = true;
             return reading.replica.readElsewhere(key, revision, e);
         }
     }

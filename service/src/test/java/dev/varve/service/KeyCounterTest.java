@@ -329,7 +329,7 @@ class KeyCounterTest {
             }
             long deadline = nanos[0] + (reader == hasty || reader == late ? 0 : SOON.toNanos());
             ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, deadline);
-            counter.count(new Reading(caller, served, pool, terms, reader), reader);
+            counter.count(new Reading(caller, served, pool, terms, reader), reader, () -> {});
         }
         assertThat(hasty.answer).isEqualTo("0");
         assertThat(late.answer).contains("the count goes on");

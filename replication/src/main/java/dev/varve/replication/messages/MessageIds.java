@@ -76,6 +76,15 @@ public final class MessageIds {
     /** Asks a node for one step of a job. */
     public static final int SHARD_ORDER = 97;
 
+    /** Asks a replica of a shard for a read. */
+    public static final int SHARD_READ = 100;
+
+    /** Asks for entries of a snapshot that such a read has opened. */
+    public static final int SHARD_PAGE = 101;
+
+    /** Releases such a snapshot. */
+    public static final int SHARD_RELEASE = 102;
+
     /** Asks a replica of a shard to compare its group. */
     public static final int SHARD_COMPARE = 108;
 

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.service.ReadPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
@@ -88,12 +89,17 @@ final class AnswerStream {
             produce();
             return true;
         }
-        if (connection.server().readPool().begin(connection.tenant(), this::produce)) {
+        if (pool().begin(connection.tenant(), this::produce)) {
             return true;
         }
         producing = false;
         source.close();
         return false;
+    }
+
+    private ReadPool pool() {
+        ReadPool own = source.pool();
+        return own == null ? connection.server().readPool() : own;
     }
 
     Request request() {
@@ -140,7 +146,7 @@ final class AnswerStream {
         if (!onPool) {
             // Not immediately, so that other connections of this loop can run between two pieces.
             connection.later(this::produce);
-        } else if (!connection.server().readPool().goOn(connection.tenant(), this::produce)) {
+        } else if (!pool().goOn(connection.tenant(), this::produce)) {
             producing = false;
             connection.abort();
         }

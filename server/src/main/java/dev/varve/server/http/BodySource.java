@@ -1,6 +1,8 @@
 package dev.varve.server.http;
 
+import dev.varve.service.ReadPool;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Produces the body of an answer piece by piece, while the client receives it. Used by one thread at a time. */
 interface BodySource extends AutoCloseable {
@@ -23,6 +25,11 @@ interface BodySource extends AutoCloseable {
     /** Returns whether a large value comes next. {@link #fill} may then be called only when there is memory for it. */
     default boolean awaitsMemory() {
         return false;
+    }
+
+    /** The part of the read pool on which the next piece must be produced; null for any. */
+    default @Nullable ReadPool pool() {
+        return null;
     }
 
     /** How long the next piece must wait, to keep a rate. */

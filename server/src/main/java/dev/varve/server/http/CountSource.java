@@ -1,7 +1,9 @@
 package dev.varve.server.http;
 
 import dev.varve.service.RangeEntries;
+import dev.varve.service.ReadPool;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Produces the number of entries of a range. */
 final class CountSource implements BodySource {
@@ -18,6 +20,9 @@ final class CountSource implements BodySource {
 
     @Override
     public boolean fill(ByteBuffer out) {
+        if (!entries.begin()) {
+            return false;
+        }
         for (int i = 0; i < STEP_ENTRIES; i++) {
             RangeEntries.Step step = entries.step();
             if (step == RangeEntries.Step.END) {
@@ -27,6 +32,11 @@ final class CountSource implements BodySource {
             count += step == RangeEntries.Step.NOTHING ? 0 : 1;
         }
         return false;
+    }
+
+    @Override
+    public @Nullable ReadPool pool() {
+        return entries.pool();
     }
 
     @Override

@@ -1,7 +1,9 @@
 package dev.varve.server.http;
 
 import dev.varve.service.RangeEntries;
+import dev.varve.service.ReadPool;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Produces the entries of a range, and reads them while the client receives them. */
 final class RangeSource implements BodySource {
@@ -30,6 +32,9 @@ final class RangeSource implements BodySource {
     @Override
     public boolean fill(ByteBuffer out) {
         if (!begun) {
+            if (!entries.begin()) {
+                return false;
+            }
             begun = true;
             form.begin();
             if (isLongValueAhead()) {
@@ -84,6 +89,11 @@ final class RangeSource implements BodySource {
     @Override
     public boolean awaitsMemory() {
         return longValueWaits;
+    }
+
+    @Override
+    public @Nullable ReadPool pool() {
+        return entries.pool();
     }
 
     @Override

@@ -110,6 +110,11 @@ final class KeyspaceInfo extends PendingRead implements CountsReader {
     }
 
     @Override
+    public boolean mayLag() {
+        return true;
+    }
+
+    @Override
     public void counts(List<KeyCount> counts) {
         Consumer<RespWriter> made;
         try {

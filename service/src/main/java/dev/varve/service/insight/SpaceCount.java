@@ -3,7 +3,6 @@ package dev.varve.service.insight;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Head;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
@@ -28,10 +27,10 @@ final class SpaceCount implements AutoCloseable {
     private final StoredCursor exact;
     private @Nullable KeySample sample;
 
-    SpaceCount(ServedStore served, byte[] prefix, SpaceTally tally) {
-        this.replica = served.replica();
+    SpaceCount(Replica replica, KeyRange range, SpaceTally tally) {
+        this.replica = replica;
         this.store = replica.store();
-        this.range = KeyRange.prefix(prefix);
+        this.range = range;
         this.tally = tally;
         try (Snapshot now = replica.overdue().snapshot(store, Consistency.STALE)) {
             this.exact = StoredKeys.of(now).keys(range, Order.ASCENDING, false);

@@ -1,10 +1,13 @@
 package dev.varve.service.insight;
 
 import dev.varve.protocol.SpaceUsage;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.service.ShardedSpace;
+import dev.varve.storage.KeyRange;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -12,7 +15,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the space that the children of a prefix take on this node. It works on a pool, and gives its thread to
+ * Computes the space that the children of a prefix take in one replica. It works on a pool, and gives its thread to
  * other counts after some milliseconds. It checks no rights, and does not ask the leader. Thread-safe.
  */
 public final class SpaceCounter {
@@ -41,22 +44,21 @@ public final class SpaceCounter {
     }
 
     /**
-     * Starts a count. The result completes on the pool, or fails with a {@link ServiceException}.
+     * Starts a count. The result completes on the pool, or fails with a {@link ServiceException}. It lists at most
+     * {@link #CHILDREN_MAX} children.
      *
-     * @param separator empty for a slash or a colon
-     * @param childrenMax the most children to list, up to {@link #CHILDREN_MAX}
-     * @param deadlineNanos when to stop with an incomplete result, on the ticker of the store
-     * @param abandoned true stops the count as the deadline does
+     * @param range the part of the query's prefix that is counted
      */
-    public CompletableFuture<SpaceUsage> count(
-            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
-        SpaceTally tally =
-                new SpaceTally(new Folders(prefix, separator), Math.clamp(childrenMax, 1, CHILDREN_MAX), effort);
+    public CompletableFuture<SpaceUsage> count(Replica replica, KeyRange range, ShardedSpace.Query query) {
+        SpaceTally tally = new SpaceTally(
+                new Folders(query.prefix(), query.separator()),
+                Math.clamp(query.childrenMax(), 1, CHILDREN_MAX),
+                effort);
         if (!places.tryAcquire()) {
             return CompletableFuture.failedFuture(new ServiceException(
                     ServiceException.Kind.OVERLOADED, COUNTS_MAX + " requests for the usage of space are running"));
         }
-        Turns turns = new Turns(prefix, tally, deadlineNanos, abandoned);
+        Turns turns = new Turns(replica, range, tally, query.deadlineNanos(), query.abandoned());
         if (!pool.begin(turns)) {
             turns.fail(new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for the disk"));
         }
@@ -67,14 +69,16 @@ public final class SpaceCounter {
     private final class Turns implements Runnable {
 
         final CompletableFuture<SpaceUsage> result = new CompletableFuture<>();
-        private final byte[] prefix;
+        private final Replica replica;
+        private final KeyRange range;
         private final SpaceTally tally;
         private final long deadlineNanos;
         private final BooleanSupplier abandoned;
         private @Nullable SpaceCount count;
 
-        Turns(byte[] prefix, SpaceTally tally, long deadlineNanos, BooleanSupplier abandoned) {
-            this.prefix = prefix;
+        Turns(Replica replica, KeyRange range, SpaceTally tally, long deadlineNanos, BooleanSupplier abandoned) {
+            this.replica = replica;
+            this.range = range;
             this.tally = tally;
             this.deadlineNanos = deadlineNanos;
             this.abandoned = abandoned;
@@ -100,7 +104,7 @@ public final class SpaceCounter {
         /** Returns null if the count needs another turn. */
         private @Nullable SpaceUsage turn() {
             if (count == null) {
-                count = new SpaceCount(served, prefix, tally);
+                count = new SpaceCount(replica, range, tally);
             }
             long begin = served.nanos();
             while (count.step()) {

@@ -11,6 +11,7 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.service.ShardedSpace;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -128,7 +130,7 @@ class SpaceCounterTest {
 
     private SpaceUsage count(String prefix, int childrenMax, SpaceTally.Effort effort, Runnable betweenSteps) {
         SpaceTally tally = new SpaceTally(new Folders(bytes(prefix), bytes("/")), childrenMax, effort);
-        try (SpaceCount count = new SpaceCount(served, bytes(prefix), tally)) {
+        try (SpaceCount count = new SpaceCount(served.replica(), KeyRange.prefix(bytes(prefix)), tally)) {
             for (steps = 1; count.step(); steps++) {
                 betweenSteps.run();
             }
@@ -274,7 +276,12 @@ class SpaceCounterTest {
     }
 
     private CompletableFuture<SpaceUsage> begin(SpaceCounter counter, long nanos) {
-        return counter.count(new byte[0], bytes("/"), 10, served.nanos() + nanos, () -> false);
+        return begin(counter, served.nanos() + nanos, () -> false);
+    }
+
+    private CompletableFuture<SpaceUsage> begin(SpaceCounter counter, long deadline, BooleanSupplier abandoned) {
+        ShardedSpace.Query query = new ShardedSpace.Query(new byte[0], bytes("/"), 10, deadline, abandoned);
+        return counter.count(served.replica(), KeyRange.all(), query);
     }
 
     private SpaceUsage finish(CompletableFuture<SpaceUsage> usage) {
@@ -301,7 +308,7 @@ class SpaceCounterTest {
         fill("a/", 2000, _ -> 1);
         SpaceCounter counter = new SpaceCounter(served, new ReadPool(disk::add, 100));
         long deadline = served.nanos() + TimeUnit.HOURS.toNanos(1);
-        SpaceUsage part = finish(counter.count(new byte[0], bytes("/"), 10, deadline, () -> true));
+        SpaceUsage part = finish(begin(counter, deadline, () -> true));
         assertThat(part.keys()).isLessThan(2000);
     }
 

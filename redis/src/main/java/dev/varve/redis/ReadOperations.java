@@ -1,0 +1,62 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/** Encodes the operations of a read for a node that has a replica of their shard: {@code docs/formats/shards.md}. */
+public final class ReadOperations {
+
+    private static final byte GET = 1;
+    private static final byte REVISION = 2;
+    private static final byte SLICE = 3;
+    private static final byte INSPECT = 4;
+    private static final byte ENCODED = 5;
+
+    private static final int HEAD_BYTES = 1 + 2 * Long.BYTES;
+
+    private ReadOperations() {}
+
+    /** Returns the bytes of an operation, or null if nodes do not send it. */
+    public static byte @Nullable [] encode(Operation operation) {
+        return switch (operation) {
+            case Operation.Get get -> encode(GET, get.returnsValue() ? 1 : 0, 0, get.key());
+            case Operation.Revision revision -> encode(REVISION, 0, 0, revision.key());
+            case Slice slice -> encode(SLICE, slice.first(), slice.last(), slice.key());
+            case Inspect inspect -> encode(INSPECT, inspect.lengthMax(), 0, inspect.key());
+            case EncodedOperation encoded -> encode(ENCODED, 0, 0, encoded.encode());
+            default -> null;
+        };
+    }
+
+    private static byte[] encode(byte kind, long first, long second, byte[] rest) {
+        return ByteBuffer.allocate(HEAD_BYTES + rest.length)
+                .put(kind)
+                .putLong(first)
+                .putLong(second)
+                .put(rest)
+                .array();
+    }
+
+    /** @throws IllegalArgumentException if the bytes are no operation */
+    public static Operation decode(byte[] bytes, EncodedOperation.Decoder decoder) {
+        if (bytes.length < HEAD_BYTES) {
+            throw new IllegalArgumentException("an operation of a read is too short");
+        }
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        byte kind = in.get();
+        long first = in.getLong();
+        long second = in.getLong();
+        byte[] rest = new byte[in.remaining()];
+        in.get(rest);
+        return switch (kind) {
+            case GET -> new Operation.Get(rest, first != 0);
+            case REVISION -> new Operation.Revision(rest);
+            case SLICE -> new Slice(rest, first, second);
+            case INSPECT -> new Inspect(rest, (int) first);
+            case ENCODED -> decoder.decode(rest);
+            default -> throw new IllegalArgumentException("unknown kind of operation of a read: " + kind);
+        };
+    }
+}

@@ -1,0 +1,641 @@
+package dev.varve.server;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.Slice;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.server.RawClient.Answer;
+import dev.varve.server.net.Services;
+import dev.varve.server.resp.RedisSocket;
+import dev.varve.service.AccessControl;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.KeyValueService;
+import dev.varve.service.RangeEntries;
+import dev.varve.service.RangeQuery;
+import dev.varve.service.RangeReader;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ResultsReader;
+import dev.varve.service.RevisionToken;
+import dev.varve.service.ServiceException;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Reads through each of four nodes. The boundaries are {@code f/m} and {@code p}. One node has only the last shard, and
+ * another one lacks only that.
+ */
+@Tag("proof")
+@Timeout(60)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ShardedReadsTest {
+
+    private static final List<String> KEYS = List.of("a", "f/a", "f/b", "f/x", "f/y", "g", "q/1", "q/2", "z");
+    private static final String SUM =
+            "local s = 0 for _, k in ipairs(ARGV) do s = s + redis.call('get', k) end return s";
+
+    private ShardedCluster cluster;
+    private int attempts;
+
+    /** What went wrong in reads while shards were enabled, split and moved. */
+    private final Queue<String> faults = new ConcurrentLinkedQueue<>();
+
+    /** The keys of a range that began before shards were enabled, and was streamed after the trim. */
+    private final List<String> early = new ArrayList<>();
+
+    @BeforeAll
+    @Timeout(120)
+    void start(@TempDir Path directory) throws Exception {
+        cluster = new ShardedCluster(directory, 4, options -> options);
+        cluster.startAll();
+        fill();
+        Reader begun = new Reader();
+        service("a").range(caller("a"), RangeQuery.prefix(new byte[0]), terms("a"), begun);
+        try (RangeEntries entries = begun.entries.get(30, TimeUnit.SECONDS)) {
+            whileRunning(
+                    cluster.nodes().stream()
+                            .<Callable<?>>map(node -> () -> readAll(node))
+                            .toList(),
+                    () -> {
+                        cluster.enable();
+                        cluster.split("f/m");
+                        int last = cluster.split("p");
+                        cluster.move(last, cluster.nodesOf(last).getFirst(), cluster.without(last));
+                        return null;
+                    });
+            for (var step = entries.step(); step != RangeEntries.Step.END; step = entries.step()) {
+                if (step == RangeEntries.Step.STRING) {
+                    early.add(new String(entries.key(), ISO_8859_1));
+                }
+            }
+        }
+    }
+
+    private @Nullable Void readAll(String node) throws IOException {
+        expect(redis(node, "GET", "z"), "$1 z");
+        expect(redis(node, "MGET", "a", "g", "z"), "*3 $1 a $1 g $1 z");
+        expect(redis(node, "DBSIZE"), ":" + KEYS.size());
+        expect(redis(node, "KEYS", "*"), array(KEYS));
+        expect(get(node, "/v1/key?key=g").text(), "g");
+        expect(keysOf(get(node, "/v1/keys")).toString(), KEYS.toString());
+        return null;
+    }
+
+    private void expect(String found, String expected) {
+        if (!found.equals(expected)) {
+            faults.add(found + " in place of " + expected);
+        }
+    }
+
+    @AfterAll
+    void stop() {
+        cluster.close();
+    }
+
+    @BeforeEach
+    void fill() throws IOException {
+        plant(null);
+        assertThat(redis("a", "FLUSHALL")).isEqualTo("+OK");
+        String[] all = Stream.concat(Stream.of("MSET"), KEYS.stream().flatMap(key -> Stream.of(key, key)))
+                .toArray(String[]::new);
+        assertThat(redis("a", all)).isEqualTo("+OK");
+    }
+
+    // ---- During jobs ----
+
+    @Test
+    void noReadFailsOrShowsTheTrimWhileShardsAreEnabledSplitAndMoved() {
+        assertThat(faults).isEmpty();
+        assertThat(early).isEqualTo(KEYS);
+    }
+
+    @Test
+    void aPagedRangeAndAScanGoOnAfterASplit() throws IOException {
+        String node = cluster.without(cluster.shardOf("f/y"));
+        List<String> paged = new ArrayList<>(keysOf(get(node, "/v1/keys?limit=4")));
+        List<String> scanned = new ArrayList<>();
+        String cursor = scan(node, "0", scanned);
+        cluster.split("f/y");
+        paged.addAll(keysOf(get(node, "/v1/keys?after=" + paged.getLast())));
+        while (!cursor.equals("0")) {
+            cursor = scan("a", cursor, scanned);
+        }
+        assertThat(paged).isEqualTo(KEYS);
+        assertThat(scanned).isEqualTo(KEYS);
+    }
+
+    private String scan(String node, String cursor, List<String> found) throws IOException {
+        List<String> words = words(redis(node, "SCAN", cursor, "COUNT", "4"));
+        found.addAll(words.subList(1, words.size()));
+        return words.getFirst();
+    }
+
+    // ---- One shard ----
+
+    @Test
+    void eachNodeReadsAValue() throws IOException {
+        String large = "v".repeat(600_000);
+        redis("a", "SET", "b", large, "EX", "1000");
+        redis("a", "SET", "c", "gone", "PX", "1");
+        redis("a", "RPUSH", "d", "1", "2", "3");
+        ShardedCluster.until("the key expires", () -> get("a", "/v1/key?key=c").status() == 404);
+        for (String node : cluster.nodes()) {
+            Answer value = get(node, "/v1/key?key=b");
+            assertThat(value.text()).isEqualTo(large);
+            String line = "GET /v1/key?key=b";
+            String revision = "Varve-Min-Revision: " + value.header("varve-revision");
+            assertThat(exchange(node, line, "If-None-Match: " + value.header("etag"))
+                            .status())
+                    .isEqualTo(304);
+            assertThat(exchange(node, "GET /v1/key?key=z", revision).text()).isEqualTo("z");
+            assertThat(exchange(node, line, "Varve-Min-Revision: 1-1").status()).isEqualTo(400);
+            assertThat(get(node, "/v1/key?key=a&consistency=stale").status()).isIn(200, 404);
+            assertThat(get(node, "/v1/key?key=c").status()).isEqualTo(404);
+            assertThat(get(node, "/v1/key?key=d").text()).contains("wrong-type");
+            assertThat(get(node, "/v1/items?key=d&limit=2").text()).contains("[\"1\",\"2\"]");
+            assertThat(redis(node, "GET", "b")).isEqualTo("$600000 " + large);
+            assertThat(redis(node, "STRLEN", "b")).isEqualTo(":600000");
+            assertThat(redis(node, "GETRANGE", "b", "1", "2")).isEqualTo("$2 vv");
+            assertThat(redis(node, "TTL", "b")).matches(":(1000|9\\d\\d)");
+            assertThat(redis(node, "TYPE", "d")).isEqualTo("+list");
+            assertThat(redis(node, "GET", "d")).startsWith("-WRONGTYPE");
+            assertThat(redis(node, "EVAL_RO", "return redis.call('get', KEYS[1]) --" + node, "1", "b"))
+                    .isEqualTo("$600000 " + large);
+        }
+    }
+
+    @Test
+    void eachNodeReadsLargeCollections() throws IOException {
+        for (String key : List.of("b", "r")) {
+            redis(
+                    "a",
+                    Stream.concat(
+                                    Stream.of("ZADD", key),
+                                    IntStream.range(0, 3000).boxed().flatMap(i -> Stream.of("" + i, "member" + i)))
+                            .toArray(String[]::new));
+        }
+        String ranks = "return {redis.call('zrank', 'b', 'member2900'), redis.call('zrank', 'r', 'member2901')}";
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "ZRANK", "b", "member2900")).isEqualTo(":2900");
+            assertThat(words(redis(node, "ZRANGE", "b", "0", "-1"))).hasSize(3000);
+            assertThat(redis(node, "EVAL_RO", ranks, "2", "b", "r")).isEqualTo("*2 :2900 :2901");
+            assertThat(redis(node, "ZINTERCARD", "2", "b", "r")).isEqualTo(":3000");
+            assertThat(get(node, "/v1/keys?items=true").text().split("member2999", -1))
+                    .hasSize(3);
+        }
+    }
+
+    // ---- Several shards ----
+
+    @Test
+    void eachNodeReadsKeysOfSeveralShards() throws IOException {
+        String large = "v".repeat(100_000);
+        redis("a", "SET", "r", large);
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "MGET", "z", "none", "a", "r")).isEqualTo("*4 $1 z $-1 $1 a $100000 " + large);
+            assertThat(redis(node, "EXISTS", "z", "none", "a", "g")).isEqualTo(":3");
+            assertThat(redis(node, "EVAL_RO", "return redis.call('get', 'z') .. redis.call('get', 'g')", "1", "a"))
+                    .isEqualTo("$2 zg");
+            assertThat(redis(node, "EVAL_RO", "return #redis.call('keys', '*')", "0"))
+                    .isEqualTo(":" + (KEYS.size() + 1));
+            try (RedisSocket client = cluster.redis(node)) {
+                assertThat(client.call("WATCH", "a", "z")).isEqualTo("+OK");
+                client.call("UNWATCH");
+                client.call("MULTI");
+                client.call("GET", "z");
+                client.call("STRLEN", "f/x");
+                assertThat(client.call("EXEC")).isEqualTo("*2 $1 z :3");
+            }
+        }
+    }
+
+    @Test
+    void eachNodeReadsRangesInBothDirections() throws IOException {
+        String large = "v".repeat(600_000);
+        redis("a", "SET", "f/x", large, "EX", "1000");
+        redis("a", "SADD", "h", "left out");
+        for (String node : cluster.nodes()) {
+            assertThat(get(node, "/v1/keys").text()).contains(large).contains("\"ttl\":\"9");
+            for (int limit : new int[] {1, 3, 4}) {
+                assertThat(pages(node, "limit=" + limit)).isEqualTo(KEYS);
+                assertThat(pages(node, "reverse=true&limit=" + limit)).isEqualTo(KEYS.reversed());
+            }
+            assertThat(pages(node, "delimiter=/&limit=2")).containsExactly("a", "f/", "g", "q/", "z");
+            assertThat(pages(node, "prefix=f/")).containsExactly("f/a", "f/b", "f/x", "f/y");
+            assertThat(get(node, "/v1/keys?count_only=true&types=true&consistency=stale")
+                            .text())
+                    .contains(":10}");
+        }
+    }
+
+    private List<String> pages(String node, String query) {
+        List<String> keys = new ArrayList<>();
+        for (Answer page = null; page == null || !page.text().contains("\"next\":null"); ) {
+            page = get(node, "/v1/keys?keys_only=true&" + query + (keys.isEmpty() ? "" : "&after=" + keys.getLast()));
+            assertThat(keysOf(page)).as(page.text()).isNotEmpty();
+            keys.addAll(keysOf(page));
+        }
+        return keys;
+    }
+
+    @Test
+    void eachNodeScansAndCounts() throws IOException {
+        redis("a", "EXPIRE", "z", "1000");
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "KEYS", "f/*")).isEqualTo(array(KEYS.subList(1, 5)));
+            assertThat(words(redis(node, "RANDOMKEY"))).isSubsetOf(KEYS).hasSize(1);
+            assertThat(redis(node, "DBSIZE")).isEqualTo(":9");
+            ShardedCluster.until(
+                    "INFO counts",
+                    () -> unchecked(() -> redis(node, "INFO", "keyspace")).contains("keys=9,expires=1"));
+            ShardedCluster.until(
+                    "du counts",
+                    () -> get(node, "/v1/admin/usage?limit=1")
+                            .text()
+                            .matches(
+                                    "(?s).*\"keys\":9,\"bytes\":42,.*\"omitted\":4,.*\"prefix\":\"f/\",\"keys\":4,.*"));
+        }
+    }
+
+    @Test
+    void aUserWithHalfTheRightsSeesHalfTheKeys() throws IOException {
+        cluster.call("a", "PUT /v1/users/half", null, "{\"rights\":[{\"read\":\"f/\"},{\"read\":\"z\"}]}");
+        String secret = cluster.call("a", "POST /v1/users/half/secrets", null, "")
+                .text()
+                .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+        List<String> readable = List.of("f/a", "f/b", "f/x", "f/y", "z");
+        for (String node : cluster.nodes()) {
+            try (RedisSocket client = cluster.redis(node)) {
+                ShardedCluster.until(
+                        "the user is known",
+                        () -> unchecked(() -> client.call("AUTH", secret)).equals("+OK"));
+                assertThat(client.call("MGET", "f/a", "z")).isEqualTo("*2 $3 f/a $1 z");
+                assertThat(client.call("MGET", "f/a", "q/1")).startsWith("-NOPERM");
+                for (String key : List.of("a", "q/1")) {
+                    assertThat(client.call("EVAL", "return redis.call('get', ARGV[1])", "1", "f/a", key))
+                            .startsWith("-NOPERM");
+                }
+                assertThat(client.call("KEYS", "*")).isEqualTo(array(readable));
+                assertThat(client.call("DBSIZE")).isEqualTo(":5");
+            }
+            assertThat(keysOf(cluster.call(node, "GET /v1/keys?readable_only=true", secret, "")))
+                    .isEqualTo(readable);
+            assertThat(cluster.call(node, "GET /v1/keys", secret, "").status()).isEqualTo(403);
+            assertThat(cluster.call(node, "GET /v1/key?key=a", secret, "").status())
+                    .isEqualTo(403);
+        }
+    }
+
+    @Test
+    void accountsKeepTheirSumBesideTransfers() throws Exception {
+        redis("a", "FLUSHALL");
+        redis("a", "MSET", "a", "100", "b", "100", "g", "100", "z", "100");
+        List<String> accounts = List.of("a", "g", "b", "z");
+        String transfer = "redis.call('decrby', KEYS[1], 7) return redis.call('incrby', KEYS[2], 7)";
+        AtomicInteger transfers = new AtomicInteger();
+        List<Callable<?>> writers = Stream.of("a", "d")
+                .<Callable<?>>map(node -> () -> {
+                    int n = transfers.incrementAndGet();
+                    return redis(node, "EVAL", transfer, "2", accounts.get(n % 4), accounts.get((n + 1) % 4));
+                })
+                .toList();
+        whileRunning(writers, () -> {
+            for (int round = 0; round < 10 || transfers.get() < 50; round++) {
+                for (String node : cluster.nodes()) {
+                    assertThat(sum(words(redis(node, "MGET", "a", "b", "g", "z"))))
+                            .isEqualTo(400);
+                    assertThat(sum(all("\"value\":\"(-?\\d+)\"", get(node, "/v1/keys?limit=10"))))
+                            .isEqualTo(400);
+                    assertThat(redis(node, "EVAL_RO", SUM, "1", "a", "a", "b", "g", "z"))
+                            .isEqualTo(":400");
+                }
+            }
+            return null;
+        });
+    }
+
+    private static int sum(List<String> numbers) {
+        return numbers.stream().mapToInt(Integer::parseInt).sum();
+    }
+
+    // ---- Planted bugs ----
+
+    @Test
+    void noReadPassesAPreparedKey() throws Exception {
+        AttemptId attempt = prepare("b");
+        try {
+            assertThat(readsOfPrepared()).allMatch(answer -> answer.contains("write across shards"));
+            assertThat(redis("a", "GET", "a")).isEqualTo("$1 a");
+            assertThat(get("a", "/v1/key?key=b&consistency=stale").status()).isEqualTo(404);
+
+            plant("IGNORES_PREPARED");
+            assertThat(readsOfPrepared()).noneMatch(answer -> answer.contains("write across shards"));
+            plant(null);
+        } finally {
+            call("b", new ShardRequest.Finish(attempt, 1));
+        }
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "GET", "b")).isEqualTo("$8 prepared");
+        }
+    }
+
+    /** Prepares a put. The home never tells the outcome, since it has not reached the term of the attempt. */
+    private AttemptId prepare(String key) {
+        AttemptId attempt = new AttemptId(cluster.shardOf("z"), Long.MAX_VALUE, ++attempts);
+        ShardReply.Locked locked = (ShardReply.Locked)
+                call(key, new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(bytes(key)), List.of(), true));
+        FrameEncoder put = new FrameEncoder(64).add(FrameKind.PUT, true, Frames.USER, bytes(key), bytes("prepared"));
+        assertThat(call(key, new ShardRequest.Prepare(attempt, locked.lock(), Slice.of(put, false))))
+                .isInstanceOf(ShardReply.Done.class);
+        return attempt;
+    }
+
+    private ShardReply call(String key, ShardRequest request) {
+        int shard = cluster.shardOf(key);
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        cluster.shards(cluster.leader(shard)).calls().call(shard, request, reply::complete);
+        return reply.join();
+    }
+
+    /** Reads the key {@code b} in every way at once, with and without a replica. */
+    private List<String> readsOfPrepared() {
+        int shard = cluster.shardOf("b");
+        List<Callable<String>> reads = new ArrayList<>();
+        for (String node : List.of(cluster.nodesOf(shard).getFirst(), cluster.without(shard))) {
+            for (String command : List.of("GET b", "MGET a b", "SCARD b", "KEYS *", "DBSIZE")) {
+                reads.add(() -> redis(node, command.split(" ")));
+            }
+            for (String path : List.of("key?key=b", "items?key=b", "keys?prefix=b", "keys?delimiter=/")) {
+                reads.add(() -> get(node, "/v1/" + path).text());
+            }
+        }
+        return reads.stream().map(ShardedReadsTest::async).toList().stream()
+                .map(CompletableFuture::join)
+                .toList();
+    }
+
+    @Test
+    void aReadThatHasLostALockIsRepeated() throws Exception {
+        assertThat(readWhileALockIsLost()).isEqualTo("new new");
+        plant("CONFIRMS_NO_LOCK");
+        assertThat(readWhileALockIsLost()).isEqualTo("old new");
+    }
+
+    /** Reads {@code a}, and then {@code z}. In between, the lock of {@code a} ends with its leader, and both change. */
+    private String readWhileALockIsLost() throws Exception {
+        redis("a", "MSET", "a", "old", "z", "old");
+        CompletableFuture<Boolean> reached = new CompletableFuture<>();
+        CompletableFuture<Boolean> changed = new CompletableFuture<>();
+        Operation both = new Operation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of(bytes("a"), bytes("g"));
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                String first = value(view, "a");
+                reached.complete(true);
+                var _ = changed.join();
+                return new Result(null, 0, bytes(first + " " + value(view, "z")));
+            }
+        };
+        Reader reader = new Reader();
+        service("a").read(caller("a"), List.of(both), terms("a"), reader);
+        try {
+            var _ = reached.get(30, TimeUnit.SECONDS);
+            int shard = cluster.shardOf("a");
+            String leader = cluster.leader(shard);
+            List<String> others = new ArrayList<>(cluster.nodesOf(shard));
+            others.remove(leader);
+            cluster.transfer(shard, others.getFirst());
+            assertThat(redis("a", "MSET", "a", "new", "z", "new")).isEqualTo("+OK");
+            assertThat(redis("a", "SET", "z", "new")).isEqualTo("+OK"); // It waits until the key is unlocked.
+        } finally {
+            changed.complete(true);
+        }
+        return new String(reader.results.get(30, TimeUnit.SECONDS).getFirst().value(), ISO_8859_1);
+    }
+
+    private static String value(KeyView view, String key) {
+        return new String(Objects.requireNonNull(view.get(bytes(key))).bytes(), ISO_8859_1);
+    }
+
+    @Test
+    void aFirstPageRaisesTheShardsWithinItsBounds() throws IOException {
+        for (String node : cluster.nodes()) {
+            assertThat(isLastShardBelowAFirstPage(node)).isFalse();
+        }
+        plant("RAISES_NO_SHARD");
+        assertThat(isLastShardBelowAFirstPage("a")).isTrue();
+    }
+
+    /** A write to such a shard could get a revision that a watch from the page's revision does not report. */
+    private boolean isLastShardBelowAFirstPage(String node) throws IOException {
+        assertThat(redis(node, "GET", "z")).isEqualTo("$1 z"); // The last shard has finished all its writes.
+        redis(node, "SET", "a", "newest");
+        String revision = get(node, "/v1/keys?limit=1").header("varve-revision");
+        int last = cluster.shardOf("z");
+        return Objects.requireNonNull(cluster.host(cluster.leader(last)).replica(last))
+                        .store()
+                        .revision()
+                < Objects.requireNonNull(RevisionToken.parse(revision)).revision();
+    }
+
+    // ---- Tools ----
+
+    /** Switches a bug on in all nodes; null for none. */
+    private void plant(@Nullable String name) {
+        for (String node : cluster.nodes()) {
+            Object reads = read(service(node), "reads");
+            Field bug = field(reads, "bug");
+            Object planted = Arrays.stream(bug.getType().getEnumConstants())
+                    .filter(each -> each.toString().equals(name))
+                    .findAny()
+                    .orElse(null);
+            var _ = unchecked(() -> {
+                bug.set(reads, planted);
+                return bug;
+            });
+        }
+    }
+
+    private KeyValueService service(String node) {
+        return ((Services) read(read(cluster.server(node), "ports"), "services")).keys();
+    }
+
+    private static Object read(Object owner, String name) {
+        return unchecked(() -> field(owner, name).get(owner));
+    }
+
+    private static Field field(Object owner, String name) {
+        Field field = unchecked(() -> owner.getClass().getDeclaredField(name));
+        field.setAccessible(true);
+        return field;
+    }
+
+    private Caller caller(String node) {
+        AuditLog audit = new AuditLog(() -> node, InstantSource.system());
+        return new AccessControl(cluster.server(node).served(), audit, null, false, false)
+                .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
+    }
+
+    private ReadTerms terms(String node) {
+        long deadline = cluster.server(node).served().nanos() + TimeUnit.SECONDS.toNanos(120);
+        return new ReadTerms(Consistency.LINEARIZABLE, null, null, deadline);
+    }
+
+    private static final class Reader implements ResultsReader, RangeReader {
+        final CompletableFuture<List<Result>> results = new CompletableFuture<>();
+        final CompletableFuture<RangeEntries> entries = new CompletableFuture<>();
+
+        @Override
+        public void results(List<Result> all) {
+            results.complete(all);
+        }
+
+        @Override
+        public void range(RangeEntries range, long revision, long lag) {
+            entries.complete(range);
+        }
+
+        @Override
+        public Executor suspend() {
+            return Thread::startVirtualThread;
+        }
+
+        @Override
+        public long memoryFor(int valueBytes) {
+            return 0;
+        }
+
+        @Override
+        public void withMemory(long bytes, Runnable then) {
+            then.run();
+        }
+
+        @Override
+        public void failed(ServiceException failure) {
+            results.completeExceptionally(failure);
+            entries.completeExceptionally(failure);
+        }
+    }
+
+    /** Repeats some tasks side by side, as long as another one runs. */
+    private static void whileRunning(List<Callable<?>> repeated, Callable<?> task) throws Exception {
+        AtomicBoolean ended = new AtomicBoolean();
+        List<CompletableFuture<Boolean>> running = repeated.stream()
+                .map(each -> async(() -> {
+                    while (!ended.get()) {
+                        each.call();
+                    }
+                    return true;
+                }))
+                .toList();
+        try {
+            task.call();
+        } finally {
+            ended.set(true);
+            running.forEach(CompletableFuture::join);
+        }
+    }
+
+    private static <T> CompletableFuture<T> async(Callable<T> task) {
+        return CompletableFuture.supplyAsync(() -> unchecked(task), Thread::startVirtualThread);
+    }
+
+    private static <T> T unchecked(Callable<T> task) {
+        try {
+            return task.call();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } catch (Exception e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private String redis(String node, String... command) throws IOException {
+        try (RedisSocket client = cluster.redis(node)) {
+            return client.call(command);
+        }
+    }
+
+    private Answer get(String node, String path) {
+        return unchecked(() -> cluster.call(node, "GET " + path, null, ""));
+    }
+
+    private Answer exchange(String node, String line, String header) throws IOException {
+        try (RawClient client = new RawClient(cluster.http(node))) {
+            return client.exchange(RawClient.head(line, header + "\r\n"));
+        }
+    }
+
+    private static List<String> keysOf(Answer page) {
+        assertThat(page.status()).as(page.text()).isEqualTo(200);
+        return all("\"(?:key|prefix)\":\"([^\"]*)\"", page);
+    }
+
+    private static List<String> all(String pattern, Answer answer) {
+        return Pattern.compile(pattern)
+                .matcher(answer.text())
+                .results()
+                .map(match -> match.group(1))
+                .toList();
+    }
+
+    /** Returns the strings of a reply. */
+    private static List<String> words(String reply) {
+        assertThat(reply).doesNotStartWith("-");
+        return Arrays.stream(reply.split(" "))
+                .filter(word -> !word.startsWith("*") && !word.startsWith("$"))
+                .toList();
+    }
+
+    private static String array(List<String> strings) {
+        StringBuilder reply = new StringBuilder("*" + strings.size());
+        strings.forEach(string -> reply.append(" $" + string.length() + " " + string));
+        return reply.toString();
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(ISO_8859_1);
+    }
+}

@@ -1,0 +1,131 @@
+package dev.varve.service;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CountRequest;
+import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.RemoteKeys;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.RowKeys;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys of a read under locks. The leaders show the keys. The rows of a collection come from this node's replica if
+ * that has the same head, which saves their messages, and gives ranks their counts. Not thread-safe.
+ */
+final class LockedKeys implements StoredKeys, AutoCloseable {
+
+    /** A replica that is further behind a head would keep the locks for longer than asking the leader does. */
+    private static final long BEHIND_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private record Local(ShardReplica replica, Snapshot snapshot, StoredKeys keys) {}
+
+    private final ShardReads reads;
+    private final LockSet locks;
+    private final RemoteKeys remote;
+
+    /** The newest one is first. */
+    private final List<Local> opened = new ArrayList<>(0);
+
+    /** Where the rows of a key are read; empty for the leader. */
+    private final Map<byte[], Optional<Local>> sources = new TreeMap<>(Arrays::compareUnsigned);
+
+    LockedKeys(ShardReads reads, LockSet locks) {
+        this.reads = reads;
+        this.locks = locks;
+        this.remote = new RemoteKeys(locks);
+    }
+
+    @Override
+    public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
+        return remote.key(key, lengthMax, resident);
+    }
+
+    @Override
+    public @Nullable Stored find(byte[] key, boolean resident) {
+        return remote.find(key, resident);
+    }
+
+    @Override
+    public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
+        return remote.keys(range, order, readAhead);
+    }
+
+    @Override
+    public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
+        return resident && !sources.containsKey(RowKeys.key(rowKey))
+                ? Stored.COLD
+                : withRow(rowKey).row(rowKey, lengthMax, resident);
+    }
+
+    @Override
+    public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
+        return withRow(from).rows(from, to, order, readAhead);
+    }
+
+    /** Returns the counts for ranks, or null if this node has no replica with the collection. */
+    @Nullable
+    Buckets counts(CountRequest request, Tenant tenant, ReadCosts costs) {
+        return source(request.generation().start())
+                .map(local -> local.replica.counts().ofSnapshot(request, local.snapshot, tenant, costs, () -> {}))
+                .orElse(null);
+    }
+
+    private StoredKeys withRow(byte[] rowKey) {
+        return source(rowKey).map(Local::keys).orElse(remote);
+    }
+
+    private Optional<Local> source(byte[] rowKey) {
+        return sources.computeIfAbsent(RowKeys.key(rowKey), this::sourceOf);
+    }
+
+    private Optional<Local> sourceOf(byte[] key) {
+        Stored head = remote.find(key, false);
+        ShardReplica replica = reads.serving(locks.lockOf(key).descriptor().id(), Consistency.LINEARIZABLE);
+        if (head == null || replica == null || !reaches(replica, head.revision())) {
+            return Optional.empty();
+        }
+        Local local = opened.stream()
+                .filter(each -> each.replica.equals(replica) && each.snapshot.revision() >= head.revision())
+                .findFirst()
+                .orElseGet(() -> open(replica));
+        Stored own = local.keys.find(key, false);
+        return own != null && own.revision() == head.revision() ? Optional.of(local) : Optional.empty();
+    }
+
+    private boolean reaches(ShardReplica replica, long revision) {
+        if (replica.store().revision() >= revision) {
+            return true;
+        }
+        CompletableFuture<Boolean> reached = new CompletableFuture<>();
+        replica.awaitRevision(revision, reads.nanos() + BEHIND_NANOS_MAX, late -> reached.complete(late == null));
+        return reached.join();
+    }
+
+    private Local open(ShardReplica replica) {
+        Snapshot snapshot = replica.store().reader().snapshot((_, _, _) -> false); // The leader has judged the key.
+        opened.addFirst(new Local(replica, snapshot, StoredKeys.of(snapshot)));
+        return opened.getFirst();
+    }
+
+    @Override
+    public void close() {
+        opened.forEach(local -> local.snapshot.close());
+    }
+}

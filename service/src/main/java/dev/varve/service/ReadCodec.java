@@ -1,0 +1,199 @@
+package dev.varve.service;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Sender;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.storage.KeyRange;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** What the messages of all reads between nodes have in common: {@code docs/formats/shards.md}. */
+final class ReadCodec {
+
+    // ---- The kinds of reads ----
+
+    static final int VALUE = 1;
+    static final int OPERATIONS = 2;
+    static final int ITEMS = 3;
+    static final int SNAPSHOT = 4;
+    static final int RAISE = 5;
+    static final int COUNT = 6;
+    static final int SPACE = 7;
+
+    // ---- The kinds of answers ----
+
+    private static final int DONE = 1;
+    private static final int MOVED = 2;
+    private static final int MEMORY = 3;
+    private static final int FAILED = 4;
+
+    private static final List<Consistency> CONSISTENCIES =
+            List.of(Consistency.LINEARIZABLE, Consistency.LEASE, Consistency.STALE);
+
+    private static final int HEAD_BYTES = 128;
+
+    /** @param grantedBytes the size of the values for which the sender has memory */
+    record Question(Sender sender, ReadTerms terms, int grantedBytes) {}
+
+    /**
+     * The answer to a read that has succeeded.
+     *
+     * @param usersRevision the revision of the root whose users count for the result
+     * @param revision the revision of the replica
+     */
+    record Answer(long usersRevision, long revision, BodyReader result) {}
+
+    /** The cause of a failure that says: the values are larger than the sender has allowed. */
+    private static final class NotGranted extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        private final long bytes;
+
+        NotGranted(long bytes) {
+            super(null, null, false, false);
+            this.bytes = bytes;
+        }
+    }
+
+    private ReadCodec() {}
+
+    // ---- Questions ----
+
+    /** Writes the beginning of a question. The kind of the read follows. */
+    static BodyWriter question(Sender sender, ReadTerms terms, long nowNanos, int grantedBytes) {
+        return new BodyWriter(HEAD_BYTES)
+                .text(sender.user())
+                .i64(sender.usersRevision())
+                .i64(sender.secretId())
+                .i64(sender.tenant().connection())
+                .u8(CONSISTENCIES.indexOf(terms.consistency()))
+                .i64(TimeUnit.NANOSECONDS.toMillis(terms.deadlineNanos() - nowNanos))
+                .i32(grantedBytes);
+    }
+
+    static Question question(BodyReader in, long nowNanos) {
+        String user = in.text();
+        long usersRevision = in.i64();
+        long secretId = in.i64();
+        long connection = in.i64();
+        Sender sender = new Sender(
+                user, usersRevision, secretId, connection == 0 ? Tenant.user(user) : Tenant.connection(connection));
+        Consistency consistency = CONSISTENCIES.get(in.u8());
+        long deadlineNanos = nowNanos + TimeUnit.MILLISECONDS.toNanos(in.i64());
+        return new Question(sender, new ReadTerms(consistency, null, null, deadlineNanos), in.i32());
+    }
+
+    // ---- Answers ----
+
+    /** Writes the beginning of an answer. The result follows. */
+    static BodyWriter done(long usersRevision, long revision, long resultBytes) {
+        return new BodyWriter(Math.toIntExact(HEAD_BYTES + resultBytes))
+                .u8(DONE)
+                .i64(usersRevision)
+                .i64(revision);
+    }
+
+    static byte[] failed(ServiceException failure) {
+        BodyWriter out = new BodyWriter(HEAD_BYTES);
+        Descriptor moved = failure.moved();
+        if (moved != null) {
+            out.u8(MOVED).longBytes(moved.encode());
+        } else if (neededBytes(failure) > 0) {
+            out.u8(MEMORY).i64(neededBytes(failure));
+        } else {
+            out.u8(FAILED).text(failure.kind().name());
+            out.longBytes(String.valueOf(failure.getMessage()).getBytes(UTF_8));
+        }
+        return out.bytes();
+    }
+
+    /** @throws ServiceException if the read has failed */
+    static Answer answer(byte[] body) {
+        BodyReader in = new BodyReader(body);
+        return switch (in.u8()) {
+            case DONE -> new Answer(in.i64(), in.i64(), in);
+            case MOVED -> throw ServiceException.of(WrongShard.failure(Descriptor.decode(in.longBytes())));
+            case MEMORY -> throw notGranted(in.i64());
+            case FAILED -> throw new ServiceException(kind(in.text()), new String(in.longBytes(), UTF_8));
+            default -> throw new IllegalArgumentException("unknown kind of answer to a read");
+        };
+    }
+
+    private static ServiceException.Kind kind(String name) {
+        return Arrays.stream(ServiceException.Kind.values())
+                .filter(kind -> kind.name().equals(name))
+                .findAny()
+                .orElse(ServiceException.Kind.READ_FAILED);
+    }
+
+    /** Returns the failure by which a node asks the sender of a read for more memory. */
+    static ServiceException notGranted(long bytes) {
+        return new ServiceException(
+                ServiceException.Kind.TOO_LARGE, "the answer needs " + bytes + " bytes", new NotGranted(bytes));
+    }
+
+    /** Returns the size in such a failure, or 0 for any other failure. */
+    static long neededBytes(ServiceException failure) {
+        return failure.getCause() instanceof NotGranted needed ? needed.bytes : 0;
+    }
+
+    // ---- Fields ----
+
+    static BodyWriter flag(BodyWriter out, boolean flag) {
+        return out.u8(flag ? 1 : 0);
+    }
+
+    static boolean flag(BodyReader in) {
+        return in.u8() != 0;
+    }
+
+    static BodyWriter optional(BodyWriter out, byte @Nullable [] bytes) {
+        return bytes == null ? out.u8(0) : out.u8(1).longBytes(bytes);
+    }
+
+    static byte @Nullable [] optional(BodyReader in) {
+        return flag(in) ? in.longBytes() : null;
+    }
+
+    static BodyWriter range(BodyWriter out, KeyRange range) {
+        return optional(optional(out, range.start()), range.end());
+    }
+
+    static KeyRange range(BodyReader in) {
+        return new KeyRange(optional(in), optional(in));
+    }
+
+    static KeyType type(BodyReader in) {
+        KeyType type = KeyType.of(in.u8());
+        if (type == null) {
+            throw new IllegalArgumentException("unknown type of a key");
+        }
+        return type;
+    }
+
+    static <T> BodyWriter list(BodyWriter out, List<T> elements, Consumer<T> element) {
+        out.i32(elements.size());
+        elements.forEach(element);
+        return out;
+    }
+
+    static <T> List<T> list(BodyReader in, Supplier<T> element) {
+        List<T> elements = new ArrayList<>();
+        for (int left = in.i32(); left > 0; left--) {
+            elements.add(element.get());
+        }
+        return elements;
+    }
+}

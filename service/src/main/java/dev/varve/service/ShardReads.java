@@ -1,0 +1,201 @@
+package dev.varve.service;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ReadLocks;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.replication.node.Replica;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.Shards;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the reads of one node share in order to reach the shards: {@code docs/architecture-shards.md}. Without shards it
+ * sets no timer, and sends nothing. Thread-safe.
+ */
+public final class ShardReads {
+
+    /** Faults that a test can switch on, to show that its checks find them. */
+    enum PlantedBug {
+        IGNORES_PREPARED,
+        CONFIRMS_NO_LOCK,
+        RAISES_NO_SHARD
+    }
+
+    final ServedStore served;
+    final Shards shards;
+    final ReadPool pool;
+
+    /** The threads for work that waits for another node. That node needs a thread for it, and may wait for this one. */
+    final ReadPool waiting;
+
+    final KeyCounter counter;
+
+    /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
+    final Leases<ShardSnapshots> unclaimed = new Leases<>(this, ShardSnapshots::close);
+
+    private final FairBudget memory;
+    private volatile @Nullable RemoteReads others;
+
+    @GuardedBy("this")
+    private @Nullable ReadLocks locks;
+
+    /** Set only by tests. */
+    volatile @Nullable PlantedBug bug;
+
+    /**
+     * Creates the reads of a node.
+     *
+     * @param threads the size of the pool
+     * @param memory the memory for large answers
+     */
+    public ShardReads(ServedStore served, ReadPool pool, int threads, FairBudget memory) {
+        this.served = served;
+        this.shards = Shards.of(served);
+        this.pool = pool;
+        this.waiting = pool.within(new ThreadShare(Math.max(1, threads / 4)));
+        this.counter = new KeyCounter(pool, served::nanos);
+        this.memory = memory;
+    }
+
+    /** Starts to answer the reads of other nodes. Called at most once. */
+    public void answerOthers(EncodedOperation.Decoder decoder, AuditLog audit) {
+        RemoteReads answers = new RemoteReads(this, new AccessControl(served, audit, null, false, false), decoder);
+        others = answers;
+        ShardHost host = served.shards();
+        if (host != null) {
+            host.listen(answers);
+        }
+    }
+
+    RemoteReads others() {
+        return requireNonNull(others, "this node does not answer others");
+    }
+
+    // ---- Finding shards ----
+
+    /** Cuts ranges at the boundaries of the shards. Returns the ranges of each shard that has some, all in order. */
+    List<List<KeyRange>> cut(List<KeyRange> ranges) {
+        if (ranges.isEmpty()) {
+            return List.of();
+        }
+        return shards.map().shardsIn(hull(ranges)).stream()
+                .map(shard -> clip(ranges, shard.descriptor()))
+                .filter(own -> !own.isEmpty())
+                .toList();
+    }
+
+    /** Returns the parts of some ranges that a shard has. */
+    static List<KeyRange> clip(List<KeyRange> ranges, Descriptor shard) {
+        return ranges.stream().map(shard::clip).filter(own -> !own.isEmpty()).toList();
+    }
+
+    /** Returns the smallest range around some ranges, which are in order. */
+    static KeyRange hull(List<KeyRange> ranges) {
+        return new KeyRange(ranges.getFirst().start(), ranges.getLast().end());
+    }
+
+    /** Returns the replica of a shard on this node if it can answer a read now, or null. */
+    @Nullable
+    ShardReplica serving(int shard, Consistency consistency) {
+        ShardReplica replica = shards.host().replica(shard);
+        return replica != null && serves(replica, consistency) ? replica : null;
+    }
+
+    /** A stale read needs no leader. But a replica that has left its group would fall behind without end. */
+    boolean serves(ShardReplica replica, Consistency consistency) {
+        return replica.shardView().trouble() == null
+                && (replica.isServing()
+                        || (consistency == Consistency.STALE
+                                && replica.isCurrent(consistency)
+                                && shards.map()
+                                        .nodes(replica.shard())
+                                        .contains(shards.host().node())));
+    }
+
+    /** Returns another node with a replica, or null. The first try goes to the leader, which saves it a message. */
+    @Nullable
+    String otherNode(int shard, int tries) {
+        String own = shards.host().node();
+        String leader = shards.router().leader(shard);
+        if (tries == 0 && leader != null && !leader.equals(own)) {
+            return leader;
+        }
+        List<String> nodes = shards.map().nodes(shard).stream()
+                .filter(node -> !node.equals(own))
+                .toList();
+        return nodes.isEmpty() ? null : nodes.get(tries % nodes.size());
+    }
+
+    // ---- Terms, users and locks ----
+
+    /**
+     * Returns the terms of a read on a sharded cluster. Neither a revision nor a replica's own state says how new
+     * another shard is.
+     *
+     * @param spans whether the read has keys in several shards
+     */
+    ReadTerms inShards(ReadTerms terms, boolean spans) {
+        if (terms.least() != null) {
+            terms.requireIncarnation(served.replica().store().incarnation());
+        } else if (!spans || terms.consistency() != Consistency.STALE) {
+            return terms;
+        }
+        return new ReadTerms(Consistency.LINEARIZABLE, null, terms.known(), terms.deadlineNanos());
+    }
+
+    /** Waits until this node has the users as of a revision of the root. The callback gets null, or why it has not. */
+    void awaitUsers(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        Replica root = served.replica();
+        if (root.store().state().visibleRevision() >= revision) {
+            callback.accept(null);
+        } else {
+            root.awaitRevision(revision, deadlineNanos, callback);
+        }
+    }
+
+    synchronized ReadLocks locks() {
+        if (locks == null) {
+            locks = new ReadLocks(shards.calls(), shards.environment().random().nextLong());
+        }
+        return locks;
+    }
+
+    boolean has(PlantedBug planted) {
+        return bug == planted;
+    }
+
+    // ---- Memory and time ----
+
+    /**
+     * Takes memory for work that must not wait for it: it holds locks, or memory on another node.
+     *
+     * @return what frees the memory, or null if there is none
+     */
+    @Nullable
+    Runnable tryHold(Tenant tenant, long bytes) {
+        long taken = Math.min(bytes, memory.capacity());
+        return memory.tryOverdraw(tenant, taken, memory.capacity() / 2) ? () -> memory.release(tenant, taken) : null;
+    }
+
+    long nanos() {
+        return shards.calls().nanos();
+    }
+
+    /** Runs a task after a delay. It must not block. */
+    void later(Runnable task, long millis) {
+        shards.calls().later(task, millis);
+    }
+}

@@ -1,0 +1,35 @@
+package dev.varve.service;
+
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoredKeys;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A snapshot of a shard that has some ranges. A later split or trim does not change it.
+ *
+ * @param keys may be read only within the ranges. Keys that have expired are absent
+ * @param revision the snapshot has all writes of the ranges up to this commit revision
+ * @param metPrepared whether a prepared row may have had a key of the ranges
+ * @param lag by how many log entries the replica was behind the leader; -1 if that is unknown
+ * @param openedMicros the time of the shard when the ticker of this node showed {@code openedNanos}
+ */
+record ShardSnapshot(
+        List<KeyRange> ranges,
+        StoredKeys keys,
+        Runnable release,
+        long revision,
+        boolean metPrepared,
+        long lag,
+        long openedMicros,
+        long openedNanos) {
+
+    /** Returns the time of the shard, by which its keys expire. */
+    long timeMicros(long nowNanos) {
+        return openedMicros + TimeUnit.NANOSECONDS.toMicros(nowNanos - openedNanos);
+    }
+
+    void close() {
+        release.run();
+    }
+}

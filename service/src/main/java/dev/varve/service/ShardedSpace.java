@@ -1,0 +1,221 @@
+package dev.varve.service;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.SpaceUsage;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.node.Replica;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+
+/**
+ * Sums the space under a prefix over the shards, one after the other, or counts it in the root if there are none. A
+ * folder that a boundary cuts is counted apart from the other children, so no shard omits its part of it. It checks no
+ * rights, and asks no leader. Thread-safe.
+ */
+public final class ShardedSpace {
+
+    /** A count that ends at its deadline has so long to send its result. */
+    private static final long ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private static final SpaceUsage NOTHING = new SpaceUsage(0, 0, false, true, 0, List.of());
+    private static final SpaceUsage LATE = new SpaceUsage(0, 0, false, false, 0, List.of());
+
+    /**
+     * What is counted.
+     *
+     * @param separator empty for a slash or a colon
+     * @param deadlineNanos when to stop with an incomplete result
+     * @param abandoned true stops the count as the deadline does
+     */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Query(
+            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {}
+
+    /** Counts a range in one replica. It must not block. */
+    @FunctionalInterface
+    public interface Counter {
+        CompletableFuture<SpaceUsage> count(Replica replica, KeyRange range, Query query);
+    }
+
+    private final ShardReads reads;
+    private final Counter counter;
+
+    /** Also lets other nodes use the counter. */
+    public ShardedSpace(ShardReads reads, Counter counter) {
+        this.reads = reads;
+        this.counter = counter;
+        reads.others().space = counter;
+    }
+
+    /** Starts a count; see {@link Query}. The result fails with a {@link ServiceException}. */
+    public CompletableFuture<SpaceUsage> count(
+            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
+        Query query = new Query(prefix, separator, childrenMax, deadlineNanos, abandoned);
+        if (reads.shards.isSharded()) {
+            return sum(query);
+        }
+        try {
+            Replica root = reads.served.replica();
+            return counter.count(root, KeyRange.prefix(prefix), query).thenCompose(usage -> {
+                if (root instanceof ShardReplica group
+                        && group.shardView().descriptor().isSharded()) { // The count may have seen the trim.
+                    reads.shards.learn(group.shardView().descriptor());
+                    return sum(query);
+                }
+                return CompletableFuture.completedFuture(usage);
+            });
+        } catch (StoreException e) {
+            return CompletableFuture.failedFuture(ServiceException.of(e));
+        }
+    }
+
+    private CompletableFuture<SpaceUsage> sum(Query query) {
+        return sum(query, KeyRange.prefix(query.prefix), NOTHING).thenApply(all -> largest(all, query.childrenMax));
+    }
+
+    /** Adds the rest of the range to what was counted before it. */
+    private CompletableFuture<SpaceUsage> sum(Query query, KeyRange rest, SpaceUsage before) {
+        if (reads.nanos() - query.deadlineNanos >= 0 || query.abandoned.getAsBoolean()) {
+            return CompletableFuture.completedFuture(merge(before, LATE));
+        }
+        Folders folders = new Folders(query.prefix, query.separator);
+        KeyRange piece = firstPiece(rest, folders);
+        ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, query.deadlineNanos + ANSWER_NANOS);
+        return new Part(reads, reads.others().access.node(), terms, piece, query)
+                .run()
+                .thenCompose(usage -> {
+                    SpaceUsage all = merge(before, usage);
+                    byte[] end = piece.end();
+                    if (!all.complete() || end == null || Arrays.equals(end, rest.end())) {
+                        return CompletableFuture.completedFuture(all);
+                    }
+                    boolean cutsFolder = folders.of(end) != null; // Its first part must stay, however small it is.
+                    return sum(
+                            query, new KeyRange(end, rest.end()), cutsFolder ? all : largest(all, query.childrenMax));
+                })
+                .exceptionallyCompose(failure -> ShardPart.isOutdated(failure)
+                        ? sum(query, rest, before)
+                        : CompletableFuture.failedFuture(failure));
+    }
+
+    /** Returns the beginning of a range. It lies in one shard, and either within one folder or around whole ones. */
+    private KeyRange firstPiece(KeyRange rest, Folders folders) {
+        byte[] start = Descriptor.start(rest);
+        KeyRange own = reads.shards.map().shardWith(start).descriptor().clip(rest);
+        byte[] first = folders.of(start);
+        if (first != null) {
+            return Descriptor.intersection(own, KeyRange.prefix(first));
+        }
+        byte[] last = own.end() == null || Arrays.equals(own.end(), rest.end()) ? null : folders.of(own.end());
+        return last == null ? own : own.before(last);
+    }
+
+    /** Joins the results of two adjoining ranges. The children are in the order of their names. */
+    private static SpaceUsage merge(SpaceUsage one, SpaceUsage next) {
+        Map<byte[], SpaceUsage.Child> byName = new TreeMap<>(Arrays::compareUnsigned);
+        Stream.concat(one.children().stream(), next.children().stream())
+                .forEach(child -> byName.merge(child.name().bytes(), child, ShardedSpace::merge));
+        return new SpaceUsage(
+                one.keys() + next.keys(),
+                one.bytes() + next.bytes(),
+                one.estimated() || next.estimated(),
+                one.complete() && next.complete(),
+                one.omitted() + next.omitted(),
+                List.copyOf(byName.values()));
+    }
+
+    private static SpaceUsage.Child merge(SpaceUsage.Child one, SpaceUsage.Child other) {
+        return new SpaceUsage.Child(
+                one.name(),
+                one.folder(),
+                one.keys() + other.keys(),
+                one.bytes() + other.bytes(),
+                one.estimated() || other.estimated());
+    }
+
+    /** Keeps the largest children, the largest first. */
+    private static SpaceUsage largest(SpaceUsage all, int childrenMax) {
+        List<SpaceUsage.Child> kept = all.children().stream()
+                .sorted(Comparator.comparingLong(SpaceUsage.Child::bytes).reversed())
+                .limit(Math.max(1, childrenMax))
+                .toList();
+        long omitted = all.omitted() + all.children().size() - kept.size();
+        return new SpaceUsage(all.keys(), all.bytes(), all.estimated(), all.complete(), omitted, kept);
+    }
+
+    static ShardPart<SpaceUsage> received(ShardReads reads, Caller caller, ReadTerms terms, BodyReader in) {
+        KeyRange range = ShardPart.ranges(in).getFirst();
+        long deadlineNanos = terms.deadlineNanos() - ANSWER_NANOS;
+        Query query = new Query(in.longBytes(), in.longBytes(), in.i32(), deadlineNanos, () -> false);
+        return new Part(reads, caller, terms, range, query);
+    }
+
+    private static final class Part extends ShardPart<SpaceUsage> {
+        private final Query query;
+
+        Part(ShardReads reads, Caller caller, ReadTerms terms, KeyRange range, Query query) {
+            super(reads, caller, terms, List.of(range));
+            this.query = query;
+        }
+
+        @Override
+        void begin(Reading reading) {
+            Counter counter = reads.others().space;
+            if (counter == null) {
+                throw new ServiceException(ServiceException.Kind.NOT_READY, "a node with a replica is starting");
+            }
+            reading.requireOwn(hull());
+            reading.when(counter.count(reading.replica, hull(), query), usage -> {
+                reading.requireOwn(hull());
+                complete(usage);
+            });
+        }
+
+        @Override
+        boolean ask(BodyWriter out) {
+            ask(out, ReadCodec.SPACE).longBytes(query.prefix).longBytes(query.separator);
+            out.i32(query.childrenMax);
+            return true;
+        }
+
+        @Override
+        void write(SpaceUsage usage, BodyWriter out) {
+            ReadCodec.flag(out.i64(usage.keys()).i64(usage.bytes()), usage.estimated());
+            ReadCodec.list(ReadCodec.flag(out, usage.complete()).i64(usage.omitted()), usage.children(), child -> {
+                ReadCodec.flag(out.longBytes(child.name().bytes()), child.folder());
+                ReadCodec.flag(out.i64(child.keys()).i64(child.bytes()), child.estimated());
+            });
+        }
+
+        @Override
+        SpaceUsage read(BodyReader in, int shard, String node) {
+            return new SpaceUsage(
+                    in.i64(),
+                    in.i64(),
+                    ReadCodec.flag(in),
+                    ReadCodec.flag(in),
+                    in.i64(),
+                    ReadCodec.list(
+                            in,
+                            () -> new SpaceUsage.Child(
+                                    ShownKey.of(in.longBytes()),
+                                    ReadCodec.flag(in),
+                                    in.i64(),
+                                    in.i64(),
+                                    ReadCodec.flag(in))));
+        }
+    }
+}
