@@ -39,7 +39,11 @@ public final class ReadOperations {
                 .array();
     }
 
-    /** @throws IllegalArgumentException if the bytes are no operation */
+    /**
+     * Reads an operation.
+     *
+     * @throws IllegalArgumentException if the bytes are none
+     */
     public static Operation decode(byte[] bytes, EncodedOperation.Decoder decoder) {
         if (bytes.length < HEAD_BYTES) {
             throw new IllegalArgumentException("an operation of a read is too short");
