@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *           drill-failed, dropped
  * restore   store, keys                                                   the moment that was restored
  * delete    range, flushdb, flushall                 the database
+ * shard     enable, split, move, refill, cancel      the (new) shard      the job
  * </pre>
  *
  * A newer server may have other kinds and actions, so show {@code message}.
@@ -51,7 +52,7 @@ public record Event(
 
     /** The kinds that this version records. */
     public static final List<String> KINDS =
-            List.of("election", "start", "member", "user", "backup", "restore", "delete");
+            List.of("election", "start", "member", "user", "backup", "restore", "delete", "shard");
 
     /**
      * The keys from {@code start} up to {@code end}, which is excluded: {@code {"start":{"key":"a/"},"end":{"key":

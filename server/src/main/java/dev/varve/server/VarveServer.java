@@ -17,7 +17,6 @@ import dev.varve.server.resp.RespListener;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
-import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -136,7 +135,8 @@ public final class VarveServer implements AutoCloseable {
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            Consumer<ShardHost> shards = host -> Shards.install(host, ofStore, sharedReads, options.readThreads(), JobListener.NONE);
+            Consumer<ShardHost> shards =
+                    host -> Shards.install(host, ofStore, sharedReads, options.readThreads(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);

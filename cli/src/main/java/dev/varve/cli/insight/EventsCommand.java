@@ -60,7 +60,7 @@ public final class EventsCommand implements Callable<Integer> {
             names = "--kind",
             paramLabel = "KINDS",
             description = "Only these kinds, separated by commas: election, start, member, user, backup, restore,"
-                    + " delete.")
+                    + " delete, shard.")
     private @Nullable String kinds;
 
     @Option(names = "--limit", paramLabel = "N", description = "Show the newest N events, up to 1000. Default: 100.")

@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
@@ -214,10 +215,11 @@ public final class ShardHost {
 
     /** Returns the {@link #report} of each shard on this node, by ascending ids and without the root. */
     public List<ReplicaReport> reports() {
-        return shards.entrySet().stream()
-                .sorted(Map.Entry.comparingByKey())
-                .map(each -> each.getValue().report())
-                .toList();
+        Map<Integer, HostedShard> present;
+        synchronized (this) { // A starting node adds its replicas under the monitor, and none must seem to be missing.
+            present = new TreeMap<>(shards);
+        }
+        return present.values().stream().map(HostedShard::report).toList();
     }
 
     /**

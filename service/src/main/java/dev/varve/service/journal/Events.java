@@ -11,6 +11,8 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -18,12 +20,13 @@ import java.time.temporal.ChronoUnit;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Records the events of this node, and lists those of all nodes that it knows. Nothing blocks. Thread-safe. */
-public final class Events implements NodeObserver, AuditLog.Listener {
+public final class Events implements NodeObserver, AuditLog.Listener, JobListener {
 
     private final List<EventSeries> series =
             Event.KINDS.stream().map(_ -> new EventSeries()).toList();
@@ -188,6 +191,18 @@ public final class Events implements NodeObserver, AuditLog.Listener {
             case "cluster-remove" -> member(user, "remove", target, " was removed from the cluster.");
             default -> {}
         }
+    }
+
+    /** The event names no key, so that every reader may see it. */
+    @Override
+    public void ended(Job job) {
+        boolean cancelled = job.step() == Job.Step.CANCELLED;
+        Draft draft = draft("shard", cancelled ? "cancel" : job.kind().name().toLowerCase(Locale.ROOT))
+                .about(String.valueOf(job.child() == 0 ? job.shard() : job.child()), "job " + job.number())
+                .warningIf(cancelled || job.kind() == Job.Kind.REFILL);
+        (job.user().isEmpty() ? draft : draft.by(job.user()))
+                .record("The job to " + job.describe()
+                        + (cancelled ? " was cancelled, because " + job.note() + "." : " is done."));
     }
 
     private void member(String user, String action, String member, String predicate) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Sender;
 import dev.varve.protocol.Event;
 import dev.varve.redis.Database;
+import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.util.List;
@@ -24,6 +25,20 @@ class EventsTest {
 
     private static void delete(Events events, String user, String prefix) {
         events.deleted(new Sender(user, 0, 0), List.of(KeyRange.prefix(prefix.getBytes(UTF_8))));
+    }
+
+    @Test
+    void theEndOfAJobOfShardsIsAnEventWithoutKeys() {
+        byte[] key = "secret".getBytes(UTF_8);
+        a.ended(new Job(1, 1, Job.Kind.SPLIT, Job.Step.DONE, 1, 2, key, List.of(), null, null, "ann", 1, 2, ""));
+        now = now.plusSeconds(1);
+        a.ended(new Job(2, 0, Job.Kind.MOVE, Job.Step.CANCELLED, 1, 0, null, List.of(), "c:7", "d", "", 1, 2, "why"));
+
+        assertThat(series(a, "shard").events())
+                .map(event -> event.action() + " " + event.user() + " " + event.warning() + ": " + event.message())
+                .containsExactlyInAnyOrder(
+                        "split ann false: The job to split shard 2 off shard 1 is done.",
+                        "cancel null true: The job to move shard 1 from c to d was cancelled, because why.");
     }
 
     @Test

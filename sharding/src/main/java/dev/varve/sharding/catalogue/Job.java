@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A split or a move, as its row in the catalogue describes it. Immutable; nobody may modify the key.
+ * A split or a move, as its row in the catalogue describes it. Immutable; nobody may modify the key or the nodes.
  *
  * @param number counts the jobs of the cluster, from 1
  * @param request identifies the operator's request, so that its repetition finds this job; 0 if there was none
@@ -68,10 +68,6 @@ public record Job(
         DONE,
         /** A move has ended, and the voters are the same as before. */
         CANCELLED
-    }
-
-    public Job {
-        nodes = List.copyOf(nodes);
     }
 
     public boolean isRunning() {

@@ -6,8 +6,6 @@ import dev.varve.sharding.catalogue.Job;
 @FunctionalInterface
 public interface JobListener {
 
-    JobListener NONE = job -> {};
-
     /** A job is done or cancelled, and its row says so. */
     void ended(Job job);
 }

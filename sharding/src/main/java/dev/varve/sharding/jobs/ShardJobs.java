@@ -14,11 +14,13 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -181,8 +183,8 @@ final class ShardJobs {
         }
     }
 
-    private synchronized List<Asked> takeWaiting() {
-        List<Asked> taken = List.copyOf(waiting);
+    private synchronized Queue<Asked> takeWaiting() {
+        Queue<Asked> taken = new ArrayDeque<>(waiting);
         waiting.clear();
         return taken;
     }
@@ -195,7 +197,7 @@ final class ShardJobs {
 
     private void run() {
         while (!thread.isStopping()) {
-            List<Asked> requests = takeWaiting(); // First, so that the picture is newer than they are.
+            Queue<Asked> requests = takeWaiting(); // First, so that the picture is newer than they are.
             try {
                 round(requests);
             } catch (RuntimeException e) {
@@ -211,7 +213,7 @@ final class ShardJobs {
         takeWaiting().forEach(asked -> asked.answer.completeExceptionally(notLeading()));
     }
 
-    private void round(List<Asked> requests) {
+    private void round(Queue<Asked> requests) {
         long leading = root.leadingTerm();
         if (leading != term) {
             term = leading;
@@ -227,7 +229,10 @@ final class ShardJobs {
                             + " 'varve cluster transfer'");
         } else if (!requests.isEmpty() || keeper.catalogue().isEnabled()) {
             Picture picture = survey.take().join();
-            requests.forEach(asked -> decide(asked, picture));
+            while (!requests.isEmpty()) {
+                decide(requests.element(), picture);
+                requests.remove();
+            }
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
             for (int shard : keeper.catalogue().shards()) {
                 if (keeper.catalogue().jobOf(shard) == null) {
@@ -266,7 +271,7 @@ final class ShardJobs {
     /** The request then waits again, as a split at that key, and is checked again. */
     private void chooseKey(Asked asked, Order order) {
         Request request = asked.request;
-        CompletableFuture<byte[]> answer = new CompletableFuture<>();
+        CompletableFuture<byte[]> answer = asked.answer;
         var _ = send(order).whenComplete((key, failure) -> {
             if (failure == null) {
                 Request.Wish wish = new Request.Wish.SplitAt(key);
@@ -278,9 +283,6 @@ final class ShardJobs {
                     reason.outcomeUnknown()
                             ? new StoreException(Kind.NO_LEADER, "no key was chosen: " + reason.getMessage(), reason)
                             : reason);
-        });
-        var _ = answer.whenComplete((job, failure) -> {
-            var _ = failure == null ? asked.answer.complete(job) : asked.answer.completeExceptionally(failure);
         });
     }
 

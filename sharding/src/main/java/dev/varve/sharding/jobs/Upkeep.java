@@ -66,12 +66,12 @@ final class Upkeep {
     private static boolean mayStillLink(String node, Descriptor shard, Catalogue catalogue, Picture picture) {
         for (int id = shard.parent(); id != Descriptor.NO_PARENT; id = parentOf(id, catalogue)) {
             NodeReport.Replica ancestor = picture.replica(node, id);
-            if (ancestor == null || ancestor.report().state() == ReplicaReport.State.FAILED) {
+            if (ancestor == null) {
                 continue;
             }
             Descriptor known = ancestor.descriptor();
             if (known == null
-                    ? ancestor.report().state() == ReplicaReport.State.OPENING
+                    ? ancestor.runs() || ancestor.report().state() == ReplicaReport.State.OPENING
                     : ancestor.halted() || known.has(Descriptor.start(shard.range()))) {
                 return true;
             }

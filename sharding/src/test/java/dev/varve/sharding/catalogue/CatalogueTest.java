@@ -1,0 +1,79 @@
+package dev.varve.sharding.catalogue;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.storage.StoreException;
+import java.util.HexFormat;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class CatalogueTest {
+
+    private static Job split(long number) {
+        return new Job(
+                number,
+                7,
+                Job.Kind.SPLIT,
+                Job.Step.LINK,
+                1,
+                2,
+                new byte[] {'k'},
+                List.of("a"),
+                null,
+                "b",
+                "u",
+                3,
+                0,
+                "");
+    }
+
+    private static String row(Catalogue.Change change) {
+        return HexFormat.of().formatHex(CatalogueRows.key(change)) + " "
+                + HexFormat.of().formatHex(CatalogueRows.value(change));
+    }
+
+    @Test
+    void theRowsHaveTheirDocumentedBytes() {
+        assertThat(row(new Catalogue.Replicas(3))).isEqualTo("0c 0103000000");
+        assertThat(row(new Catalogue.Kept(new byte[] {'p'}, true))).isEqualTo("0e70 01");
+        assertThat(row(new Catalogue.Kept(new byte[] {'p'}, false))).isEqualTo("0e70 ");
+        assertThat(row(new Catalogue.Forgotten(5))).isEqualTo("0f0000000000000005 ");
+        assertThat(row(split(5)))
+                .isEqualTo("0f0000000000000005 01" + "0500000000000000" + "0700000000000000" + "050053504c4954"
+                        + "04004c494e4b" + "01000000" + "02000000" + "01010000006b" + "01000000010061" + "00"
+                        + "01010062" + "010075" + "0300000000000000" + "0000000000000000" + "0000");
+    }
+
+    @Test
+    void rowsAreReadAsTheyWereWritten() {
+        Descriptor root = Descriptor.UNSHARDED.split(null, 1, List.of("a:1"));
+        for (Catalogue.Change change : List.of(
+                new Catalogue.Replicas(5),
+                new Catalogue.Listed(root.first(root.children().getFirst()), List.of("a:1", "b:2")),
+                new Catalogue.Kept(new byte[] {0, -1}, true),
+                split(1).cancelled(9, "why"))) {
+            assertThat(CatalogueRows.decode(CatalogueRows.key(change), CatalogueRows.value(change)))
+                    .usingRecursiveComparison()
+                    .isEqualTo(change);
+        }
+        assertThatThrownBy(() -> CatalogueRows.decode(new byte[] {15}, new byte[] {1, 2}))
+                .isInstanceOf(StoreException.class)
+                .hasMessageContaining("a row of the catalogue is invalid");
+    }
+
+    @Test
+    void theJobsThatEndedFirstAreForgottenButNoNumberIsUsedAgain() {
+        Catalogue catalogue = Catalogue.EMPTY.with(List.of(split(1)));
+        for (long number = 100; number > 1; number--) {
+            catalogue = catalogue.with(
+                    catalogue.forgettingOldJobs(List.of(split(number).done(1000 - number))));
+        }
+        assertThat(catalogue.jobs()).hasSize(Catalogue.ENDED_JOBS_MAX + 2);
+        assertThat(catalogue.job(1)).as("it runs").isNotNull();
+        assertThat(catalogue.job(2)).as("it has ended last").isNotNull();
+        assertThat(catalogue.nextJobNumber()).isEqualTo(101);
+        assertThat(catalogue.nextShardId()).isEqualTo(3);
+    }
+}

@@ -1,0 +1,103 @@
+package dev.varve.sharding.catalogue;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.storage.KeyRange;
+import dev.varve.testkit.Seeds;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Test;
+
+class ShardMapTest {
+
+    private static final List<String> MEMBERS = List.of("a:1", "b:2", "c:3");
+    private static final Descriptor ROOT = Descriptor.UNSHARDED.split(null, 1, MEMBERS);
+    private static final Descriptor FIRST = child(ROOT).split(bytes("m"), 2, MEMBERS);
+    private static final Descriptor SECOND = child(FIRST).split(bytes("t"), 3, MEMBERS);
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
+    }
+
+    private static Descriptor child(Descriptor parent) {
+        return parent.first(parent.children().getLast());
+    }
+
+    private static ShardMap map(Descriptor... seen) {
+        return ShardMap.UNSHARDED.with(Catalogue.EMPTY, List.of(seen));
+    }
+
+    private static List<Integer> ids(List<ShardMap.Shard> shards) {
+        return shards.stream().map(ShardMap.Shard::id).toList();
+    }
+
+    @Test
+    void theRootHasAllKeysUntilItsSplitIsKnown() {
+        ShardMap map = map(SECOND);
+        assertThat(map.isSharded()).isFalse();
+        assertThat(map.shardWith(bytes("z")).id()).isZero();
+        assertThat(ids(map.shardsIn(KeyRange.all()))).containsExactly(0);
+        assertThat(map.nodes(3)).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void aRangeHasTheShardsThatItOverlaps() {
+        ShardMap map = map(ROOT, FIRST, SECOND);
+        assertThat(ids(map.shardsIn(KeyRange.all()))).containsExactly(1, 2, 3);
+        assertThat(ids(map.shardsIn(KeyRange.closedOpen(bytes("a"), bytes("m")))))
+                .containsExactly(1);
+        assertThat(ids(map.shardsIn(KeyRange.closed(bytes("m"), bytes("t"))))).containsExactly(2, 3);
+        assertThat(ids(map.shardsIn(KeyRange.atLeast(bytes("u"))))).containsExactly(3);
+        assertThat(map.shardsIn(KeyRange.closedOpen(bytes("t"), bytes("a")))).isEmpty();
+        assertThat(map.shardsIn(new KeyRange(null, bytes("")))).isEmpty();
+    }
+
+    @Test
+    void anOlderCatalogueGivesTheNodesButNotTheRange() {
+        Catalogue rows = Catalogue.EMPTY.with(List.of(new Catalogue.Listed(child(ROOT), List.of("d:4", "a:1"))));
+        ShardMap map = map(ROOT, FIRST).with(rows, List.of());
+        assertThat(map.shardWith(bytes("a")).descriptor()).isEqualTo(FIRST);
+        assertThat(map.nodes(1)).containsExactly("a", "d");
+        assertThat(map.nodes(2)).containsExactly("a", "b", "c");
+        assertThat(map.nodes(9)).isEmpty();
+    }
+
+    @Test
+    void eachKeyHasOneShardInWhateverOrderTheDescriptorsArrive() {
+        Seeds.forEach(ShardMapTest.class, "eachKeyHasOneShardInWhateverOrderTheDescriptorsArrive", 20, seed -> {
+            RandomGenerator random = Seeds.random(seed);
+            List<Descriptor> latest = new ArrayList<>(List.of(child(ROOT)));
+            List<Descriptor> all = new ArrayList<>();
+            for (int split = 0; split < 30; split++) {
+                byte[] key = {(byte) random.nextInt()};
+                Descriptor parent = latest.stream()
+                        .filter(each -> each.has(key))
+                        .findFirst()
+                        .orElseThrow();
+                if (!Arrays.equals(key, parent.range().start())) {
+                    Descriptor after = parent.split(key, latest.size() + 1, MEMBERS);
+                    latest.set(parent.id() - 1, after);
+                    latest.add(child(after));
+                    all.addAll(List.of(after, child(after)));
+                }
+            }
+            Collections.shuffle(all, random);
+            ShardMap map = map(ROOT);
+            for (Descriptor seen : all) {
+                map = map.with(Catalogue.EMPTY, List.of(seen));
+                for (int first = 0; first < 256; first++) {
+                    byte[] key = {(byte) first};
+                    assertThat(map.shards().stream()
+                                    .filter(shard -> shard.range().contains(key)))
+                            .containsExactly(map.shardWith(key));
+                }
+            }
+            assertThat(map.shards()).map(ShardMap.Shard::descriptor).containsExactlyInAnyOrderElementsOf(latest);
+        });
+    }
+}
