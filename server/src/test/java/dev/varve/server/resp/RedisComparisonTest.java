@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.ShardedCluster;
 import dev.varve.server.VarveServer;
 import dev.varve.server.resp.RedisSocket.Reply;
 import dev.varve.testkit.MissingTool;
@@ -37,6 +38,8 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code -Dvarve.redis.family.commands} that for each other family; the long form has 1000000.
  * {@code -Dvarve.redis.families=streams,bits} chooses families, and {@code -Dvarve.redis.modes=plain,multi,lua} how
  * they are sent. {@code -Dvarve.redis.seed} sets the seed, and {@code -Dvarve.redis.program} names another Redis.
+ * {@code -Dvarve.redis.shards=b,c,n2,s2} uses a cluster with shards that begin at these keys, through a node without a
+ * replica.
  */
 @Tag("proof")
 class RedisComparisonTest {
@@ -47,6 +50,7 @@ class RedisComparisonTest {
     private static final int FAMILY_COMMANDS = Integer.getInteger("varve.redis.family.commands", 2_000);
     private static final String FAMILIES = System.getProperty("varve.redis.families", "");
     private static final String MODES = System.getProperty("varve.redis.modes", "plain,multi,lua");
+    private static final String SHARDS = System.getProperty("varve.redis.shards", "");
     private static final int PIPELINE_MAX = 60;
 
     /** Further differences follow from the first ones. */
@@ -86,10 +90,9 @@ class RedisComparisonTest {
         Collection<String> names = FAMILIES.isEmpty() ? families().keySet() : List.of(FAMILIES.split(",", -1));
         int redisPort = FreePort.find();
         Process redis = redis(redisPort, directory);
-        try (VarveServer server = VarveServer.start(options());
+        try (Varve varve = varve();
                 RedisSocket expected = connect(redisPort);
-                RedisSocket actual =
-                        connect(Objects.requireNonNull(server.respAddress()).getPort())) {
+                RedisSocket actual = connect(varve.port)) {
             FamilyComparison comparison = new FamilyComparison(expected, actual, modes);
             for (String name : names) {
                 var family = Objects.requireNonNull(families().get(name), "there is no family " + name);
@@ -102,24 +105,37 @@ class RedisComparisonTest {
         assertThat(differences).as("seed " + SEED).isEmpty();
     }
 
-    private ServerOptions options() {
-        return ServerOptions.builder(directory.resolve("varve"))
+    /** A running server or cluster, and its port for Redis clients. */
+    private record Varve(int port, Runnable stop) implements AutoCloseable {
+        @Override
+        public void close() {
+            stop.run();
+        }
+    }
+
+    private Varve varve() throws IOException {
+        Path data = directory.resolve("varve");
+        if (!SHARDS.isEmpty()) {
+            ShardedCluster cluster = ShardedCluster.start(data, 4, SHARDS.split(",", -1));
+            return new Varve(cluster.resp(cluster.without(1)), cluster::close);
+        }
+        VarveServer server = VarveServer.start(ServerOptions.builder(data)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .build();
+                .build());
+        return new Varve(Objects.requireNonNull(server.respAddress()).getPort(), server::close);
     }
 
     @Test
     void repliesAreThoseOfRedis() throws Exception {
         int redisPort = FreePort.find();
         Process redis = redis(redisPort, directory);
-        try (VarveServer server = VarveServer.start(options())) {
-            int varvePort = Objects.requireNonNull(server.respAddress()).getPort();
+        try (Varve varve = varve()) {
             Random random = new Random(SEED);
             RandomCommands commands = new RandomCommands(random);
             while (history.size() < COMMANDS && differences.size() < DIFFERENCES_MAX) {
                 try (RedisSocket expected = connect(redisPort);
-                        RedisSocket actual = connect(varvePort)) {
+                        RedisSocket actual = connect(varve.port)) {
                     queued.clear();
                     compareUntilQuit(commands, random, expected, actual);
                 }
