@@ -216,8 +216,10 @@ public final class ShardedCluster implements AutoCloseable {
     /** Waits for a node that decides the commands of a shard, or of the root for 0. */
     public String leader(int shard) {
         List<String> found = new ArrayList<>();
-        until("shard " + shard + " has a leader", () -> found.addAll(
-                running.stream().filter(node -> leads(node, shard)).toList()));
+        until(
+                "shard " + shard + " has a leader",
+                () -> found.addAll(
+                        running.stream().filter(node -> leads(node, shard)).toList()));
         return found.getFirst();
     }
 

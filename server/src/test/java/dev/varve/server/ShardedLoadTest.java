@@ -135,7 +135,8 @@ class ShardedLoadTest {
                     cluster.split(boundary);
                     awaitRounds();
                 }
-                if (IntStream.rangeClosed(0, 4).allMatch(shard -> cluster.leader(shard).equals(leader))) {
+                if (IntStream.rangeClosed(0, 4)
+                        .allMatch(shard -> cluster.leader(shard).equals(leader))) {
                     assertThat(disorder).isEmpty();
                 }
 

@@ -210,11 +210,13 @@ class ShardedWritesTest {
 
         assertThat(values("e-range", "f-range", "k-range", "p-range", "p-rangf"))
                 .containsExactly("1", "-", "-", "-", "1");
-        ShardedCluster.until("the journal has the delete", () -> !deletes("range").isEmpty());
-        assertThat(deletes("range")).singleElement().satisfies(event -> assertThat(event.count())
-                .isEqualTo(1));
-        assertThat(deletes("flushall")).allSatisfy(event -> assertThat(event.user())
-                .isEqualTo("anonymous"));
+        ShardedCluster.until(
+                "the journal has the delete", () -> !deletes("range").isEmpty());
+        assertThat(deletes("range"))
+                .singleElement()
+                .satisfies(event -> assertThat(event.count()).isEqualTo(1));
+        assertThat(deletes("flushall"))
+                .allSatisfy(event -> assertThat(event.user()).isEqualTo("anonymous"));
     }
 
     private List<Event> deletes(String action) {
@@ -230,9 +232,8 @@ class ShardedWritesTest {
     @Test
     void aUserWithHalfTheRightsChangesNothingInAnyShard() throws IOException {
         call("PUT /v1/users/half", "{\"rights\":[{\"write\":\"a-half\"},{\"write\":\"h-half\"}]}");
-        String secret = call("POST /v1/users/half/secrets", "")
-                .text()
-                .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+        String secret =
+                call("POST /v1/users/half/secrets", "").text().replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
         String setBoth = "redis.call('set', KEYS[1], ARGV[2]) return redis.call('set', ARGV[1], ARGV[2])";
         try (RedisSocket client = cluster.redis(outsider)) {
             assertThat(client.call("AUTH", secret)).isEqualTo("+OK");
@@ -347,7 +348,8 @@ class ShardedWritesTest {
     @Test
     void aScriptThatOneNodeHasLoadedRunsInEachHomeAndReachesUndeclaredKeys() throws IOException {
         try (RedisSocket client = cluster.redis(outsider)) {
-            String name = client.call("SCRIPT", "LOAD", "redis.call('incr', KEYS[1]) return redis.call('incr', 'r-lua')")
+            String name = client.call(
+                            "SCRIPT", "LOAD", "redis.call('incr', KEYS[1]) return redis.call('incr', 'r-lua')")
                     .substring("$40 ".length());
 
             assertThat(replies(

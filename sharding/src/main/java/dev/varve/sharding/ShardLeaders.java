@@ -36,7 +36,7 @@ final class ShardLeaders {
 
     /** Learns that the confirmed leader of a shard has changed. Called without a lock. */
     interface Listener {
-        /** @param before the confirmed leader until now, or null */
+        /** Reports a change; {@code before} is the confirmed leader until now, or null. */
         void changed(int shard, @Nullable String before);
     }
 

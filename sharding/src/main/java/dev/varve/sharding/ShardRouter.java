@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -131,6 +132,8 @@ public final class ShardRouter {
         /** What the last router has returned; null if the write has not been sent yet. */
         private @Nullable MovedCommand moved;
 
+        private final AtomicBoolean ended = new AtomicBoolean();
+
         Write(Command command, long deadlineNanos, Consumer<Outcome> callback) {
             super(command.homeKey());
             this.command = command;
@@ -140,6 +143,15 @@ public final class ShardRouter {
 
         @Override
         void send(int shard) {
+            try {
+                route(shard);
+            } catch (RuntimeException | Error e) { // The later writes of its key would wait for ever.
+                accept(new Outcome.Failed(new StoreException(
+                        StoreException.Kind.OUTCOME_UNKNOWN, "the write failed unexpectedly: " + e, e)));
+            }
+        }
+
+        private void route(int shard) {
             MovedCommand sent = moved;
             if (ticker.nanos() - command.deadlineNanos(sent == null ? deadlineNanos : sent.deadlineNanos()) > 0) {
                 StoreException late = CommandRouter.late(); // Its client may have sent it again by now.
@@ -153,6 +165,9 @@ public final class ShardRouter {
 
         @Override
         public void accept(Outcome outcome) {
+            if (ended.getAndSet(true)) {
+                return;
+            }
             switch (outcome) {
                 case Outcome.Committed committed -> answered(committed.revision());
                 case Outcome.ConditionFailed unmet -> answered(unmet.keyRevision());

@@ -243,7 +243,8 @@ final class Importer {
         List<Ready> batch = new ArrayList<>(items.size());
         for (Item item : items) {
             CollectionPart part = item.part();
-            if (part != null && (part.part() > 0 || hasOnlyStrings || !sequence(item).isSingle())) {
+            if (part != null
+                    && (part.part() > 0 || hasOnlyStrings || !sequence(item).isSingle())) {
                 putAlone(item, part);
                 continue;
             }

@@ -118,7 +118,8 @@ class ImporterTest {
             List<List<byte[]>> items = List.of(List.of(new byte[1]));
             return ordinal > 3
                     ? null
-                    : Item.of(ordinal, new CollectionPart("queue".getBytes(UTF_8), "list", ordinal - 2, items, null), 1);
+                    : Item.of(
+                            ordinal, new CollectionPart("queue".getBytes(UTF_8), "list", ordinal - 2, items, null), 1);
         }
 
         @Override

@@ -469,7 +469,12 @@ public final class CommandRouter {
 
     private void submit(Routed routed) {
         if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {
-            ways.decide(routed.command, routed.deadlineNanos, routed);
+            try {
+                ways.decide(routed.command, routed.deadlineNanos, routed);
+            } catch (RuntimeException | Error e) { // Enabling shards would wait for this command for ever.
+                routed.settle();
+                throw e;
+            }
             return;
         }
         StoreException refusal = null;

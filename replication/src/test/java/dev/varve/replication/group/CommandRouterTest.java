@@ -2,6 +2,7 @@ package dev.varve.replication.group;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
@@ -40,6 +41,7 @@ class CommandRouterTest {
     /** Whether this node decides nothing any more, although it has not heard yet that it leads no longer. */
     private boolean refuses;
 
+    private boolean hasDefect;
     private long now;
     private final List<Consumer<Outcome>> decidedHere = new ArrayList<>();
 
@@ -78,6 +80,9 @@ class CommandRouterTest {
 
         @Override
         public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+            if (hasDefect) {
+                throw new IllegalStateException("a defect");
+            }
             decidedHere.add(callback);
             namesHere.add(command.request());
             if (refuses) {
@@ -733,6 +738,16 @@ class CommandRouterTest {
         router.leaderChanged();
         assertThat(sent).containsExactly("n1 kept");
         arrivals.getFirst().answered(new Outcome.Committed(1));
+        assertThat(router.hasUnanswered()).isFalse();
+    }
+
+    @Test
+    void aCommandWhoseSubmissionHasThrownIsNotAwaited() {
+        leadsHere = true;
+        hasDefect = true;
+
+        assertThatThrownBy(() -> submit("a")).isInstanceOf(IllegalStateException.class);
+
         assertThat(router.hasUnanswered()).isFalse();
     }
 }

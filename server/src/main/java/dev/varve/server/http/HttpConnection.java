@@ -184,7 +184,8 @@ final class HttpConnection extends Connection {
             return;
         }
         boolean maySpan = server.keys().homes().maySpan(write);
-        if (!allAnswered() && (maySpan || lastWriteMaySpan || !request.caller().tenant().equals(lastWriter))) {
+        if (!allAnswered()
+                && (maySpan || lastWriteMaySpan || !request.caller().tenant().equals(lastWriter))) {
             // Only the writes of one tenant keep their order on their way to the leader, and only within a shard.
             reader.whenFirst(() -> submit(request, write, terms, form));
             return;
