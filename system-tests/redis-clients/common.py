@@ -71,19 +71,20 @@ def until(what, condition, process=None):
 
 
 class Node:
-    """A single server or a node of a cluster, which can be started again."""
+    """A single server or a node of a cluster, which can be started again. Up to three nodes use 9 ports, four 12."""
 
     def __init__(self, index, first_port, directory, count=3, memory="256MiB"):
         self.name, self.process = f"n{index + 1}", None
-        self.url, self.redis = f"http://127.0.0.1:{first_port + index}", first_port + 6 + index
+        first_raft_port, first_redis_port = first_port + max(3, count), first_port + 2 * max(3, count)
+        self.url, self.redis = f"http://127.0.0.1:{first_port + index}", first_redis_port + index
         self.log = directory / f"{self.name}.log"
-        peers = ",".join(f"n{i + 1}=127.0.0.1:{first_port + 3 + i}" for i in range(count))
+        peers = ",".join(f"n{i + 1}=127.0.0.1:{first_raft_port + i}" for i in range(count))
         self.command = [
             VARVE, "server", f"--data={directory / self.name}", f"--node-id={self.name}",
             f"--http=127.0.0.1:{first_port + index}", f"--resp=127.0.0.1:{self.redis}"]
         self.command += [f"--memory={memory}"] if memory else []
         if count > 1:
-            self.command += [f"--raft=127.0.0.1:{first_port + 3 + index}", f"--peers={peers}"]
+            self.command += [f"--raft=127.0.0.1:{first_raft_port + index}", f"--peers={peers}"]
             self.command += ["--bootstrap"] if index == 0 else []
 
     def start(self):
