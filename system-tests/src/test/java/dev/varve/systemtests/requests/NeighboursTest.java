@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * memory and threads are free. The limits for values and time are lowered, so that the budgets fill soon.
  *
  * <p>{@code -Dvarve.neighbours.step=N} takes every N-th form. {@code -Dvarve.neighbours.only=REGEX} takes those that
- * begin with a match.
+ * begin with a match. A cluster with {@linkplain ShardLayout shards} gets all forms, in place of the single server.
  */
 @Tag("proof")
 class NeighboursTest {
@@ -55,6 +55,10 @@ class NeighboursTest {
     /** A follower has queues of its own only for writes, so it gets these forms. */
     private static final Pattern FORWARDED =
             Pattern.compile("set \\$key \\$value$|eval \\S+ 0|multi ; eval|PUT /put|subscribe");
+
+    /** They divide the many keys, the two large ones, and those of the neighbour, who shares a shard. */
+    private static final List<String> BOUNDARIES =
+            List.of(CostlyRequests.member(CostlyRequests.MEMBERS / 2), CostlyRequests.PREFIX + "l", "modest/k");
 
     /** A form that gets such an answer is not legal, and would prove nothing. */
     private static final Pattern ILLEGAL = Pattern.compile(
@@ -84,6 +88,10 @@ class NeighboursTest {
             0);
 
     private final Map<String, String> secrets = new HashMap<>();
+
+    /** The other nodes that work for the requests. */
+    private final List<ServerProcess> others = new ArrayList<>();
+
     private Runnable stop = () -> {};
 
     @SuppressWarnings("NullAway.Init") // Each factory starts its own.
@@ -102,6 +110,9 @@ class NeighboursTest {
 
     @TestFactory
     Stream<DynamicTest> onOneServer(@TempDir Path directory) throws IOException {
+        if (ShardLayout.IS_WANTED) {
+            return Stream.empty();
+        }
         int port = FreePort.find();
         List<String> options = new ArrayList<>(LIMITS);
         options.addAll(List.of("--memory=256MiB", "--resp=127.0.0.1:" + port));
@@ -109,6 +120,27 @@ class NeighboursTest {
                 directory, line -> Program.command(List.of("-Xmx96m"), line), options.toArray(String[]::new));
         stop = server::close;
         use(server.start(), port);
+        return allTests();
+    }
+
+    @TestFactory
+    Stream<DynamicTest> throughAFollower(@TempDir Path directory) throws IOException {
+        Nodes nodes = new Nodes(directory, LIMITS.toArray(String[]::new));
+        stop = nodes::close;
+        String follower = nodes.start(BOUNDARIES).getLast();
+        use(nodes.processes().node(follower), nodes.redisPort(follower));
+        if (ShardLayout.IS_WANTED) {
+            nodes.names().stream()
+                    .filter(name -> !name.equals(follower))
+                    .forEach(name -> others.add(nodes.processes().node(name)));
+            return allTests();
+        }
+        return tests(CostlyRequests.all().stream()
+                .filter(form -> FORWARDED.matcher(form.toString()).lookingAt())
+                .toList());
+    }
+
+    private Stream<DynamicTest> allTests() {
         return Stream.concat(
                 tests(CostlyRequests.all()),
                 Stream.of(
@@ -116,17 +148,6 @@ class NeighboursTest {
                                 new Row(Need.WRITE, "PUT /put?key=$key", "$value"))
                         .filter(row -> ONLY.matcher("unfinished " + row).lookingAt())
                         .map(row -> DynamicTest.dynamicTest("unfinished " + row, () -> besideUnfinished(row))));
-    }
-
-    @TestFactory
-    Stream<DynamicTest> throughAFollower(@TempDir Path directory) throws IOException {
-        Nodes nodes = new Nodes(directory, LIMITS.toArray(String[]::new));
-        stop = nodes::close;
-        String follower = nodes.start().getLast();
-        use(nodes.processes().node(follower), nodes.redisPort(follower));
-        return tests(CostlyRequests.all().stream()
-                .filter(form -> FORWARDED.matcher(form.toString()).lookingAt())
-                .toList());
     }
 
     private Stream<DynamicTest> tests(List<Form> forms) {
@@ -159,7 +180,11 @@ class NeighboursTest {
     }
 
     private String asRoot(String line, String body) throws IOException {
-        try (Wire wire = new Wire(httpPort, null)) {
+        return asRoot(node, line, body);
+    }
+
+    private String asRoot(ServerProcess server, String line, String body) throws IOException {
+        try (Wire wire = new Wire(URI.create(server.url()).getPort(), null)) {
             Answer answer = wire.http(line, body, secrets.get("root"));
             assertThat(answer.isError()).as("%s: %s", line, answer).isFalse();
             return answer.body();
@@ -224,7 +249,7 @@ class NeighboursTest {
             crowd.send();
             node.await(
                     "requests that wait for memory",
-                    () -> metrics().getOrDefault("varve_requests_waiting_for_memory", 0.0) > 0);
+                    () -> metrics(node).getOrDefault("varve_requests_waiting_for_memory", 0.0) > 0);
             neighbour.work(true);
         } finally {
             awaitIdle();
@@ -290,10 +315,15 @@ class NeighboursTest {
     }
 
     private void awaitIdle() {
+        awaitIdle(node);
+        others.forEach(this::awaitIdle);
+    }
+
+    private void awaitIdle(ServerProcess server) {
         List<String> busy = new ArrayList<>();
         try {
-            node.await("free memory and threads", () -> {
-                Map<String, Double> metrics = metrics();
+            server.await("free memory and threads", () -> {
+                Map<String, Double> metrics = metrics(server);
                 busy.clear();
                 IDLE.forEach((name, most) -> {
                     if (Objects.requireNonNull(metrics.get(name), name) > most) {
@@ -305,13 +335,13 @@ class NeighboursTest {
         } catch (AssertionError e) {
             throw new AssertionError("still in use: " + busy, e);
         }
-        assertThat(node.log()).doesNotContain("OutOfMemory", "OutOfDirectMemory", "unexpected error");
+        assertThat(server.log()).doesNotContain("OutOfMemory", "OutOfDirectMemory", "unexpected error");
     }
 
-    private Map<String, Double> metrics() {
+    private Map<String, Double> metrics(ServerProcess server) {
         try {
             Map<String, Double> metrics = new HashMap<>();
-            asRoot("GET /metrics", "")
+            asRoot(server, "GET /metrics", "")
                     .lines()
                     .filter(line -> line.matches("varve_\\w+ \\d\\S*"))
                     .map(line -> line.split(" ", 2))

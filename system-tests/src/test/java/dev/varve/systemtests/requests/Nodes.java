@@ -14,21 +14,25 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
-/** Three processes with both ports, each with 256 MiB and the heap that the launcher gives for that. */
+/**
+ * Three processes with both ports, each with 256 MiB and the heap that the launcher gives for that. A cluster with
+ * {@linkplain ShardLayout shards} has four.
+ */
 final class Nodes implements AutoCloseable {
 
     private static final List<String> JVM = List.of("-Xmx96m", "-XX:TieredStopAtLevel=1");
 
+    private final List<String> names = ShardLayout.IS_WANTED ? ShardLayout.NAMES : ClusterProcesses.NAMES;
     private final Map<String, Integer> redisPorts = new HashMap<>();
     private final ClusterProcesses processes;
 
     Nodes(Path directory, String... options) throws IOException {
-        for (String name : ClusterProcesses.NAMES) {
+        for (String name : names) {
             redisPorts.put(name, FreePort.find());
         }
         processes = new ClusterProcesses(
                 directory,
-                ClusterProcesses.NAMES,
+                names,
                 List.of(options),
                 (from, to, port) -> port,
                 (name, usual, arguments) -> Program.command(
@@ -43,11 +47,26 @@ final class Nodes implements AutoCloseable {
         return processes;
     }
 
-    /** Starts all nodes. Returns the leader and a follower. */
-    List<String> start() throws IOException {
+    List<String> names() {
+        return names;
+    }
+
+    /**
+     * Starts all nodes. Returns the leader and a follower.
+     *
+     * @param boundaries those of the shards, if shards are wanted. The heap allows five
+     */
+    List<String> start(List<String> boundaries) throws IOException {
         processes.start().awaitCaughtUp();
         String leader = processes.awaitLeader(null);
-        return List.of(leader, ClusterProcesses.NAMES.get(leader.equals("n2") ? 0 : 1));
+        if (ShardLayout.IS_WANTED) {
+            return ShardLayout.arrange(httpPort(leader), boundaries);
+        }
+        return List.of(leader, names.get(leader.equals("n2") ? 0 : 1));
+    }
+
+    private int httpPort(String node) {
+        return URI.create(processes.node(node).url()).getPort();
     }
 
     int redisPort(String node) {
@@ -55,8 +74,7 @@ final class Nodes implements AutoCloseable {
     }
 
     Wire connect(String node, boolean redis, @Nullable SSLContext tls) throws IOException {
-        return new Wire(
-                redis ? redisPort(node) : URI.create(processes.node(node).url()).getPort(), tls);
+        return new Wire(redis ? redisPort(node) : httpPort(node), tls);
     }
 
     @Override

@@ -12,14 +12,19 @@ import dev.varve.storage.Changes;
 import dev.varve.systemtests.Program;
 import dev.varve.systemtests.requests.Wire.Answer;
 import dev.varve.testkit.Seeds;
+import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -38,7 +43,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * After every request, a connection rests, stops in the middle of the next request, or stops reading. The server has
- * its default timeouts, and a clock that the test moves past each of them.
+ * its default timeouts, and a clock that the test moves past each of them. With {@linkplain ShardLayout shards},
+ * all nodes have that clock.
  */
 @Tag("proof")
 @Execution(ExecutionMode.CONCURRENT)
@@ -50,6 +56,9 @@ class PatienceTest {
     private static final Timeouts TIMEOUTS = Timeouts.defaults();
     private static final Duration MARGIN = Duration.ofSeconds(1);
     private static final Input INPUT = Input.under("app/");
+
+    /** The large value and the list of the blocked client lie in the third shard, on the nodes of the first. */
+    private static final List<String> BOUNDARIES = List.of("app/l", "b", "n");
 
     /** The answers to so many reads of the large value do not fit into the buffers of the sockets. */
     private static final int LARGE_READS = 100;
@@ -68,6 +77,7 @@ class PatienceTest {
 
     private final SimulatedTime time = new SimulatedTime();
     private final List<Wire> opened = new ArrayList<>();
+    private final List<VarveServer> servers = new CopyOnWriteArrayList<>();
     private final boolean encrypted;
     private @Nullable SSLContext tls;
     private VarveServer server;
@@ -80,14 +90,54 @@ class PatienceTest {
     void start(@TempDir Path directory) throws Exception {
         Certificate certificate = Certificate.create();
         tls = encrypted ? certificate.trusting() : null;
-        server = time.start(ServerOptions.builder(directory)
+        server = ShardLayout.IS_WANTED
+                ? startCluster(directory, certificate)
+                : start(options(directory, certificate).build());
+    }
+
+    private static ServerOptions.Builder options(Path directory, Certificate certificate) {
+        return ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .tls(certificate::files)
                 .insecure(true)
                 .eventLoops(1)
-                .requestMemoryBytes(400 << 20) // No client waits for memory while the clock jumps.
-                .build());
+                .requestMemoryBytes(400 << 20); // No client waits for memory while the clock jumps.
+    }
+
+    private VarveServer start(ServerOptions options) {
+        VarveServer started = time.start(options);
+        servers.add(started);
+        return started;
+    }
+
+    /** Returns a node that lacks the shard of {@code app/key} without TLS, and one that has it with TLS. */
+    private VarveServer startCluster(Path directory, Certificate certificate) throws IOException {
+        Map<String, ClusterSettings.Address> peers = new HashMap<>();
+        for (String name : ShardLayout.NAMES) {
+            peers.put(name, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
+        }
+        Map<String, CompletableFuture<VarveServer>> nodes = new HashMap<>();
+        peers.forEach((name, raft) -> {
+            ServerOptions options = options(directory.resolve(name), certificate)
+                    .nodeId(name)
+                    .cluster(new ClusterSettings(
+                            raft.host(),
+                            raft.port(),
+                            peers,
+                            true,
+                            null,
+                            ClusterSettings.Credentials.NONE,
+                            0,
+                            32 << 20,
+                            false,
+                            false))
+                    .build();
+            nodes.put(name, CompletableFuture.supplyAsync(() -> start(options), Thread::startVirtualThread));
+        });
+        nodes.values().forEach(CompletableFuture::join);
+        List<String> two = ShardLayout.arrange(servers.getFirst().httpAddress().getPort(), BOUNDARIES);
+        return Objects.requireNonNull(nodes.get(two.get(encrypted ? 0 : 1))).join();
     }
 
     @AfterEach
@@ -95,7 +145,7 @@ class PatienceTest {
         for (Wire wire : opened) {
             wire.close();
         }
-        server.close();
+        servers.parallelStream().forEach(VarveServer::close);
     }
 
     private Wire connect(boolean redis) throws IOException {
@@ -119,6 +169,15 @@ class PatienceTest {
         try (Wire wire = new Wire(server.httpAddress().getPort(), null)) {
             return (long) Double.parseDouble(
                     wire.http("GET /metrics", "", null).text().replaceAll("(?s).*\n" + name + " (\\S+).*", "$1"));
+        }
+    }
+
+    /** Returns the keys under {@code app/}, without their times and the revision. */
+    private String contents() throws IOException {
+        try (Wire wire = new Wire(server.httpAddress().getPort(), null)) {
+            Answer answer = wire.http("GET /v1/keys?prefix=app/&items=true", "", null);
+            assertThat(answer.status()).as("%s", answer).isEqualTo(200);
+            return answer.body().replaceAll("\"(ttl|revision)\":\"[^\"]*\"", "");
         }
     }
 
@@ -220,6 +279,7 @@ class PatienceTest {
             }
         }
         long revision = server.store().revision();
+        String before = contents();
         for (Client client : clients) {
             client.wire.sendMost(
                     client.row.bytes(INPUT.withBytes("1".repeat(client.row.has("$value") ? 20_000 : 5)), null));
@@ -239,6 +299,7 @@ class PatienceTest {
                     .as("%s", client.row)
                     .matches(client.row.line().startsWith("HEAD") ? "(?s)(\\{.*)?" : "");
         }
+        assertThat(contents()).isEqualTo(before); // The store of a node with shards is only the root.
         try (Changes since = server.store().changes(revision)) { // Expiry writes in the background.
             while (since.next()) {
                 assertThat(since.changes()).allMatch(Change.Expire.class::isInstance);

@@ -25,7 +25,7 @@ class ReadersTest {
     @Test
     void aUserWhoMayWriteNothingCausesNoWrite(@TempDir Path directory) throws IOException {
         try (Nodes nodes = new Nodes(directory)) {
-            String follower = nodes.start().getLast();
+            String follower = nodes.start(List.of()).getLast();
             try (Wire root = nodes.connect(follower, false, null)) {
                 root.http("PUT /v1/users/reader", "{\"rights\":[{\"read\":\"\"},{\"monitor\":true}]}", null);
                 String secret = root.http("POST /v1/users/reader/secrets", "", null)

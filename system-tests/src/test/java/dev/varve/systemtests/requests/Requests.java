@@ -8,6 +8,7 @@ import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** At least one request for each route and each Redis command. See {@link Input} for the placeholders. */
@@ -233,14 +234,24 @@ final class Requests {
     /** With {@code -Dvarve.rows.step=N}, a {@linkplain #part part} has every N-th row of the data types. */
     static final int PART_STEP = Integer.getInteger("varve.rows.step", 1);
 
+    /** With {@code -Dvarve.rows.only=REGEX}, the tests send only the rows that begin with a match. */
+    private static final Pattern ONLY = Pattern.compile(System.getProperty("varve.rows.only", ""));
+
     private Requests() {}
+
+    /** Returns all rows, unless a property chooses some. */
+    static List<Row> chosen() {
+        return all().stream()
+                .filter(row -> ONLY.matcher(row.toString()).lookingAt())
+                .toList();
+    }
 
     /** Returns the rows for one turn of a test. So many turns as the step have all rows together. */
     static List<Row> part(int turn) {
         List<Row> ofTypes = redisRows(CollectionRequests.REDIS + StreamRequests.REDIS).stream()
                 .filter(row -> !row.isFor("del"))
                 .toList();
-        return all().stream()
+        return chosen().stream()
                 .filter(row -> !ofTypes.contains(row)
                         || (ofTypes.indexOf(row) + turn + Seeds.offset(PART_STEP)) % PART_STEP == 0)
                 .toList();

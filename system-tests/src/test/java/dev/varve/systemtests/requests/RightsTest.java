@@ -3,7 +3,6 @@ package dev.varve.systemtests.requests;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.EOFException;
@@ -67,6 +66,9 @@ class RightsTest {
 
     /** So many names of 4,000 bytes exceed what a node reports for {@code PUBSUB}. */
     private static final int CROWD_CHANNELS = 270;
+
+    /** Each shard with own keys has foreign ones too, and no user may learn the foreign boundaries. */
+    private static final List<String> BOUNDARIES = List.of("app." + PLANTED + 3, "app/l", "other/l" + PLANTED);
 
     private static final Input OWN = Input.under("app/");
     private static final Input FOREIGN = Input.under("other/");
@@ -152,7 +154,7 @@ class RightsTest {
                         + Files.writeString(
                                 Files.createTempFile(directory, "key", ""),
                                 certificate.files().key()));
-        for (String node : nodes.start()) {
+        for (String node : nodes.start(BOUNDARIES)) {
             ways.addAll(List.of(new Way(node, null), new Way(node, certificate.trusting())));
         }
         root = addUser("/v1/users/root", User.ADMIN.rights);
@@ -341,7 +343,7 @@ class RightsTest {
                             .collect(Collectors.joining(",", "{", "}")));
         }
         String stranger = addUser("/v1/users/stranger", "{\"read\":\"other/\"}");
-        List<String> names = ClusterProcesses.NAMES;
+        List<String> names = nodes.names();
         try (Wire _ = crowd(names.get(0), stranger, "SUBSCRIBE");
                 Wire _ = crowd(names.get(1), stranger, "SSUBSCRIBE");
                 Wire _ = crowd(names.get(2), stranger, "PSUBSCRIBE");

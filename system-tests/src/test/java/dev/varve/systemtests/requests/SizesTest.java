@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.VarveClient;
-import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.systemtests.requests.Wire.Answer;
@@ -71,6 +70,9 @@ class SizesTest {
     private static final Input LARGE_KEYS =
             SHORT.withKeys(LARGE_VALUES, i -> "large/" + i).withPrefix("large/");
 
+    /** They divide the two short keys, the large values, the many keys, and a pipeline. */
+    private static final List<String> BOUNDARIES = List.of("app/l", "large/2", "m103", "piped/1048576/n2/2");
+
     /** What an error about a size must name: the option, or the limit if there is no option. */
     private static final Pattern NAMES_LIMIT = Pattern.compile(
             "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds) \\d|\\d characters).*");
@@ -78,7 +80,7 @@ class SizesTest {
     private static final Pattern ABOUT_SIZE =
             Pattern.compile("(?s).*(bytes|limit|(?<!max)memory|too large|too long|too many).*");
 
-    private final List<Row> rows = FULL ? Requests.all() : Requests.sample();
+    private final List<Row> rows = FULL ? Requests.chosen() : Requests.sample();
     private final List<String> faults = new ArrayList<>();
     private final AtomicLong otherWrites = new AtomicLong();
     private volatile boolean stopping;
@@ -97,7 +99,7 @@ class SizesTest {
     @BeforeAll
     void start(@TempDir Path directory) throws IOException {
         nodes = new Nodes(directory);
-        targets = nodes.start();
+        targets = nodes.start(BOUNDARIES);
         other = Thread.ofPlatform().start(() -> {
             try (VarveClient client = nodes.processes().node(targets.getLast()).client()) {
                 while (!stopping) {
@@ -135,7 +137,7 @@ class SizesTest {
         List<String> found = faults.stream().distinct().limit(30).toList();
         faults.clear();
         assertThat(found).isEmpty();
-        for (String name : ClusterProcesses.NAMES) {
+        for (String name : nodes.names()) {
             ServerProcess node = nodes.processes().node(name);
             node.awaitReady();
             assertThat(node.log()).doesNotContain("OutOfMemory", "OutOfDirectMemory", "unexpected error");
@@ -309,7 +311,7 @@ class SizesTest {
             byte[] value = new byte[bytes];
             new SplittableRandom(bytes).nextBytes(value);
             String prefix = "piped/" + bytes + "/";
-            List<Callable<Map<String, String>>> pipelines = ClusterProcesses.NAMES.stream()
+            List<Callable<Map<String, String>>> pipelines = nodes.names().stream()
                     .<Callable<Map<String, String>>>map(name -> () -> pipeline(name, prefix + name + "/", value))
                     .toList();
             try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
