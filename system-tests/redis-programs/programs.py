@@ -2,6 +2,7 @@
 
 import enum
 import pathlib
+import re
 
 from common import install, java_program
 
@@ -26,13 +27,17 @@ class Loses(enum.Enum):
 
 class Program:
     """`via` is its way to a cluster. After `redelivery`, a worker takes up the jobs that another one has dropped. For
-    that it needs a lock, which the other one may keep for `lock_seconds`."""
+    that it needs a lock, which the other one may keep for `lock_seconds`.
+
+    Its keys and channels begin with a match of `keys`. The `boundaries` lie inside them. If it `spans`, some of its
+    writes change keys on both sides of the first one."""
 
     def __init__(self, name, file, has_worker=False, loses=Loses.NOTHING, fetchers=1, via="sentinel", redelivery=None,
-                 lock_seconds=0):
+                 lock_seconds=0, keys="", boundaries=(), spans=True):
         self.name, self.file, self.has_worker = name, HERE / file, has_worker
         self.loses, self.fetchers, self.via, self.redelivery = loses, fetchers, via, redelivery
         self.lock_seconds, self.command, self.environment = lock_seconds, None, {}
+        self.keys, self.boundaries, self.spans = re.compile(keys), boundaries, spans
 
     def install(self, directory):
         match self.file.suffix:
@@ -56,21 +61,47 @@ class Program:
                 self.command = java_program(self.file.stem, f"{jars}/*", self.file.parent)
 
 
+def pages(prefix):
+    """The second step writes `page:2:a` and `page:2:b` at once."""
+    return [f"{prefix}page:{rest}" for rest in ("2:b", "3:b", "4:b", "5:b")]
+
+
+def bull_keys(queue):
+    return [f"bull:{queue}:{rest}" for rest in ("id", "3", "completed", "meta", "delayed")]
+
+
 PROGRAMS = {program.name: program for program in [
-    Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10),
-    Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h"),
-    Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="10m", lock_seconds=61),
-    Program("Laravel", "php/laravel_jobs.php", has_worker=True),
-    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, loses=Loses.MOVED_JOBS, via="proxy"),
-    Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True),
-    Program("Bull", "node/bull-jobs.cjs", has_worker=True),
-    Program("Spring-Session", "java/SpringSessions.java"),
-    Program("Redisson", "java/RedissonObjects.java"),
-    Program("django-redis", "python/django_cache.py"),
-    Program("Django-Channels", "python/django_channels.py", loses=Loses.MESSAGES),
-    Program("Rails-cache", "ruby/rails_cache.rb"),
-    Program("Action-Cable", "ruby/action_cable_broadcasts.rb", has_worker=True, loses=Loses.MESSAGES),
-    Program("Socket.IO", "node/socket-io.cjs", loses=Loses.MESSAGES),
-    Program("redlock", "node/locks.cjs"),
-    Program("rate-limiter-flexible", "node/rate-limits.cjs"),
+    Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10,
+            keys="failed|processes|queue:default|queues$|retry|schedule|stat:",
+            boundaries=["queues", "stat:", "queue:default", "schedule"]),
+    # BRPOP names "celery", and then the same with "\x06\x16" and a priority.
+    Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h",
+            keys="_kombu|celery|unacked",
+            boundaries=["unacked_index", "celery\x06", "celery", "celery-task-meta-8"]),
+    Program("RQ", "python/rq_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="10m", lock_seconds=61,
+            keys="rq:", boundaries=["rq:queue", "rq:job:8", "rq:queues", "rq:worker"]),
+    Program("Laravel", "php/laravel_jobs.php", has_worker=True, keys="queues:default",
+            boundaries=[f"queues:default:{rest}" for rest in ("notify", "reserved", "delayed", "")]),
+    Program("Symfony-Messenger", "php/symfony_jobs.php", has_worker=True, loses=Loses.MOVED_JOBS, via="proxy",
+            keys="messages", boundaries=["messages__queue", "messages_"], spans=False),
+    Program("BullMQ", "node/bullmq-jobs.cjs", has_worker=True,
+            keys="bull:numbers:", boundaries=bull_keys("numbers")),
+    Program("Bull", "node/bull-jobs.cjs", has_worker=True,
+            keys="bull:old-numbers:", boundaries=bull_keys("old-numbers")),
+    Program("Spring-Session", "java/SpringSessions.java", keys="spring:",
+            boundaries=[f"spring:session:{rest}" for rest in ("sessions:8", "sessions:expires:8", "index", "s")]),
+    Program("Redisson", "java/RedissonObjects.java", keys="redisson",
+            boundaries=["redisson:map", "redisson:lock:3", "redisson_", "redisson:lock:2"]),
+    Program("django-redis", "python/django_cache.py", keys="@redis-db/1/", boundaries=pages("@redis-db/1/:1:")),
+    Program("Django-Channels", "python/django_channels.py", loses=Loses.MESSAGES,
+            keys="asgi", boundaries=["asgispecific", "asgis"], spans=False),
+    Program("Rails-cache", "ruby/rails_cache.rb", keys="@redis-db/2/", boundaries=pages("@redis-db/2/")),
+    Program("Action-Cable", "ruby/action_cable_broadcasts.rb", has_worker=True, loses=Loses.MESSAGES,
+            keys="_action_cable|room", boundaries=["room", "ro"], spans=False),
+    Program("Socket.IO", "node/socket-io.cjs", loses=Loses.MESSAGES,
+            keys="socket.io", boundaries=["socket.io-response", "socket.io-res"], spans=False),
+    Program("redlock", "node/locks.cjs",
+            keys="locks:", boundaries=[f"locks:{digit}" for digit in "3254"], spans=False),
+    Program("rate-limiter-flexible", "node/rate-limits.cjs",
+            keys="rlflx:", boundaries=[f"rlflx:{digit}" for digit in "3254"], spans=False),
 ]}
