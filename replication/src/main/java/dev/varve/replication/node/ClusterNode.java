@@ -24,7 +24,6 @@ import dev.varve.storage.StoreListener;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreDirectory;
-import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -127,11 +126,6 @@ public final class ClusterNode implements ServedStore {
                 new ShardDirectories(environment, this.data),
                 coldReads,
                 new AtomicLong());
-        if (options.forceNewCluster() && environment.files().exists(this.data.resolve(FileName.SHARDS))) {
-            throw new IOException(
-                    "--force-new-cluster cannot be used in a sharded cluster: this node's shards would stay"
-                            + " in the old one. Start it without the option, and bring back most of the nodes");
-        }
         this.host = new ShardHost(parts);
         setUp.accept(host);
         this.loop = new ReplicaLoop<>(options, 0, new Root());

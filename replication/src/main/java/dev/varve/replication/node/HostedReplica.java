@@ -89,7 +89,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             return row == null
                     ? Descriptor.NO_PARENT
                     : Descriptor.decode(row.value()).parent();
-        } catch (IOException | IllegalArgumentException e) {
+        } catch (IOException | StoreException e) {
             logger.warn("cannot read the descriptor of shard {}", state.shard(), e);
             return Descriptor.NO_PARENT;
         }

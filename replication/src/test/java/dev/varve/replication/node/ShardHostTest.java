@@ -26,6 +26,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.log.Log;
 import dev.varve.storage.log.VoteFile;
 import java.time.Duration;
 import java.util.List;
@@ -195,6 +196,51 @@ class ShardHostTest {
             cluster.force("n3");
             assertThatThrownBy(() -> cluster.startUnready("n3")).hasMessageContaining("sharded cluster");
         }
+    }
+
+    @Test
+    void shardsGoByTheTimeOfARootThatWasReplacedAndNoNodeFoundsItAgain() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm(1 << 20, null)) {
+            HostedShards shards = new HostedShards(cluster);
+            shards.enable();
+            String leader = shards.leader("n1", 0);
+            String away = cluster.other(leader);
+            cluster.stop(away);
+            Log log = shards.replica(leader, 0).store().state().log();
+            for (long last = log.lastIndex(); log.firstIndex() <= last + 1; ) {
+                assertThat(shards.submit(leader, 0, Commands.put(bytes("k"), new byte[64 << 10])))
+                        .isInstanceOf(Outcome.Committed.class);
+            }
+            long later = shards.put(leader, 1, "a") + TimeUnit.HOURS.toMicros(5);
+            NAMES.forEach(node -> cluster.setForward(node, Duration.ofHours(5)));
+
+            cluster.start(away);
+            assertThat(cluster.node(away).fetchedBytes()).isPositive();
+            lead(shards, 1, away);
+            lead(shards, 0, cluster.other(leader, away)); // A new leader of the root jumps to the wall clocks.
+
+            for (String node : NAMES) {
+                until(node + " has the new time", () -> shards.replica(node, 1).timeMicros() > later);
+            }
+            assertThat(shards.put(leader, 1, "b")).isGreaterThan(later);
+            assertThat(shards.has(away, 1, "a")).isTrue();
+
+            cluster.stop(away);
+            cluster.disk(away).rename(DATA.resolve("shards"), DATA.resolve(".shards")); // Like a node without any.
+            cluster.force(away);
+            assertThatThrownBy(() -> cluster.startUnready(away)).hasMessageContaining("sharded cluster");
+        }
+    }
+
+    private static void lead(HostedShards shards, int shard, String heir) {
+        shards.awaitUpToDate(heir, shard);
+        until(heir + " leads", () -> {
+            String leader = shards.leader(heir, shard);
+            if (!leader.equals(heir)) {
+                var _ = shards.replica(leader, shard).transferLeadership(heir);
+            }
+            return leader.equals(heir);
+        });
     }
 
     @Test

@@ -5,6 +5,8 @@ import dev.varve.storage.files.LogOwner;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
+import dev.varve.storage.files.UnusableDirectoryException;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.io.FileSystem;
@@ -69,6 +71,12 @@ final class FoundingAgain {
             logger.info(
                     "--force-new-cluster has no effect: this node was already started with it in its current cluster");
             return false;
+        }
+        if (wanted && (directory.manifest().state().isSharded() || files.exists(path.resolve(FileName.SHARDS)))) {
+            throw new UnusableDirectoryException(
+                    "--force-new-cluster cannot be used in a sharded cluster: the shards, which have the keys, would"
+                            + " stay in the old one. Start the node without the option, and bring back most of the"
+                            + " nodes");
         }
         if (wanted) {
             founder.requireAlone(before.incarnation());
