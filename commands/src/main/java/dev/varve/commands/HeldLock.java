@@ -127,6 +127,11 @@ final class HeldLock implements Role {
     }
 
     @Override
+    public boolean servesAttempt() {
+        return true;
+    }
+
+    @Override
     public void refused(StoreException reason) {
         participant.ended(this, reason);
     }

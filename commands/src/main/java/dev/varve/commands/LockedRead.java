@@ -211,6 +211,11 @@ final class LockedRead implements Operation, Role {
     }
 
     @Override
+    public boolean servesAttempt() {
+        return true;
+    }
+
+    @Override
     public boolean stopped(PriorState.Wait wait) {
         if (wait == PriorState.Wait.MEMORY) {
             steps.refuse(pending, leader.lacksMemory());

@@ -228,6 +228,7 @@ final class PendingCommand implements WriteCallback {
     void take(Role part) {
         role = part;
         valueShare = valueShare == null ? new ValueMemory.Share(tenant()) : valueShare;
+        valueShare.overdraws = part.servesAttempt();
     }
 
     /** See {@link Role#keepsKeys}. */

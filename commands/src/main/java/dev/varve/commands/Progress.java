@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * see {@link WaitObserver#advanced}.
  *
  * <p>A run only notes the time. Some times a second, one of the runs then {@linkplain #spread spreads} these times to
- * the commands that wait. A command that is decided at once has no such object.
+ * the commands that wait, also in the other shards of the node. A command that is decided at once has no such object.
  *
  * <p>Thread safety: the sequencer's lock guards the state of a command that waits, and a slow run owns its own.
  */
@@ -32,6 +32,19 @@ final class Progress {
         AWAITS_PIN,
         /** It waits for something that no run brings nearer, such as a commit. */
         OTHER
+    }
+
+    /** When the runs have last advanced that hold a thread, a thread of a share, and memory. */
+    record Runs(long any, long inShare, long withMemory) {
+
+        static final Runs NONE = new Runs(NEVER, NEVER, NEVER);
+
+        Runs and(Runs others) {
+            return new Runs(
+                    Math.max(any, others.any),
+                    Math.max(inShare, others.inShare),
+                    Math.max(withMemory, others.withMemory));
+        }
     }
 
     volatile State state = State.OTHER;
@@ -65,11 +78,13 @@ final class Progress {
      * Passes the progress of the runs on to the commands that wait for them, and tells all observers.
      *
      * @param waiting in the order of their entry, so that each comes after those ahead of it on its keys
+     * @param others the runs of other shards, which use the same threads and memory
+     * @return these together with the runs among the commands
      */
-    static void spread(Collection<PendingCommand> waiting) {
-        long anyRun = NEVER;
-        long runInShare = NEVER;
-        long runWithMemory = NEVER;
+    static Runs spread(Collection<PendingCommand> waiting, Runs others) {
+        long anyRun = others.any;
+        long runInShare = others.inShare;
+        long runWithMemory = others.withMemory;
         for (PendingCommand command : waiting) {
             Progress run = command.progress;
             if (run != null && run.state == State.RUNNING) {
@@ -101,6 +116,7 @@ final class Progress {
                 observer.advanced(latest);
             }
         }
+        return new Runs(anyRun, runInShare, runWithMemory);
     }
 
     private static boolean isInShare(PendingCommand command) {

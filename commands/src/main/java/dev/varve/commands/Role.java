@@ -36,6 +36,11 @@ interface Role {
         return pool;
     }
 
+    /** Returns whether the command needs memory for an attempt that holds some already, perhaps on this node. */
+    default boolean servesAttempt() {
+        return false;
+    }
+
     /** A run has stopped. Returns whether the command waits as usual. */
     default boolean stopped(PriorState.Wait wait) {
         return true;

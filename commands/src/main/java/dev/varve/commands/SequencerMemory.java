@@ -1,14 +1,19 @@
 package dev.varve.commands;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.ThreadShare;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 /**
- * The budgets that all sequencers of a node share: for commands in flight ({@link Admission}), and for their values
- * ({@link ValueMemory}). So a tenant has one share of the node, however many shards it writes to.
+ * The budgets that all sequencers of a node share: for commands in flight ({@link Admission}), for their values
+ * ({@link ValueMemory}), and for the threads of large writes. So a tenant has one share of the node, however many
+ * shards it writes to. A command that waits for its share advances with the runs of all sequencers.
  *
  * <p>One sequencer may free the memory for which a command of another one waits. It wakes that sequencer after it has
  * released its own lock, so no thread holds the locks of two. Thread-safe.
@@ -26,7 +31,11 @@ public final class SequencerMemory {
     /** Each sequencer knows at least the slots that one node uses for forwarding. */
     private static final int SLOTS_KNOWN_MIN = 1 << 11;
 
+    /** So many runs of one tenant write pieces at once. More would only wait for the same disk. */
+    private static final int LARGE_RUNS = 2;
+
     final SequencerLimits limits;
+    final ThreadShare largeRuns = new ThreadShare(LARGE_RUNS);
     final FairBudget commands;
     final FairBudget bytes;
 
@@ -41,7 +50,16 @@ public final class SequencerMemory {
     /** See {@link Admission#isCrowded}. */
     volatile boolean crowded;
 
-    private final AtomicInteger sequencers = new AtomicInteger();
+    /** Each sequencer, as what spreads the progress of runs to its waiting commands. */
+    private final List<Consumer<Progress.Runs>> sequencers = new CopyOnWriteArrayList<>();
+
+    /** The progress that has not been spread yet. */
+    @GuardedBy("this")
+    private Progress.Runs unspread = Progress.Runs.NONE;
+
+    @GuardedBy("this")
+    private long spreadNanos;
+
     private final Queue<Runnable> wakeUps = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean waking = new AtomicBoolean();
 
@@ -61,6 +79,7 @@ public final class SequencerMemory {
     SequencerMemory(StateReader state, SequencerLimits limits, long valueBytes) {
         long writeBytes = state.limits().writeBytesMax();
         this.limits = limits;
+        this.spreadNanos = state.nanos();
         this.commands = new FairBudget(limits.maxCommands(), limits.maxCommands() / 8);
         this.bytes = new FairBudget(limits.maxBytes(), limits.maxBytes() / 8);
         this.commandBytesMax = 2 * writeBytes;
@@ -76,14 +95,33 @@ public final class SequencerMemory {
         return bytes.used() + values.used() + large.used();
     }
 
-    void join() {
-        if (sequencers.incrementAndGet() > 1) {
+    void join(Consumer<Progress.Runs> sequencer) {
+        sequencers.add(sequencer);
+        if (sequencers.size() > 1) {
             shared = true;
         }
     }
 
-    void leave() {
-        sequencers.decrementAndGet();
+    void leave(Consumer<Progress.Runs> sequencer) {
+        sequencers.remove(sequencer);
+    }
+
+    /** Notes the progress of some runs, and tells all sequencers if it is time to. The caller holds no lock of one. */
+    void advanced(Progress.Runs runs, long nowNanos) {
+        if (!shared) {
+            return;
+        }
+        Progress.Runs all;
+        synchronized (this) {
+            all = unspread.and(runs);
+            if (nowNanos - spreadNanos < Progress.SPREAD_NANOS) {
+                unspread = all;
+                return;
+            }
+            unspread = Progress.Runs.NONE;
+            spreadNanos = nowNanos;
+        }
+        sequencers.forEach(sequencer -> sequencer.accept(all));
     }
 
     /** Returns whether the node has had several sequencers at once. */
@@ -93,7 +131,7 @@ public final class SequencerMemory {
 
     /** Returns how many slots the {@link RequestTable} of one sequencer keeps in memory. */
     int slotsKnown() {
-        return Math.max(SLOTS_KNOWN_MIN, SLOTS_KNOWN / Math.max(1, sequencers.get()));
+        return Math.max(SLOTS_KNOWN_MIN, SLOTS_KNOWN / Math.max(1, sequencers.size()));
     }
 
     /** Notes a sequencer whose command has got its memory. A lone sequencer finds such commands by itself. */

@@ -466,7 +466,7 @@ public final class ShardLeader {
             return;
         }
         long now = steps.state().nanos();
-        Progress.spread(steps.overlay().waitingCommands());
+        var _ = Progress.spread(steps.overlay().waitingCommands(), Progress.Runs.NONE);
         if (split != null) {
             split.tick(now);
         }

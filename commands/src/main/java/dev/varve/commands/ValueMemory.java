@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A script or transaction that outgrows this memory moves to a second budget, which follows the size of the heap. So
  * it keeps no ordinary write waiting. If that budget has too little, the command waits for all of it.
  *
+ * <p>A spanning write may hold the whole budget in its home, and the same node may lead its participants. So these may
+ * overdraw the budget by the copies of one write's slices, unless a command waits for memory.
+ *
  * <p>Each sequencer has one such object. The budgets and the lock are those of the node's {@link SequencerMemory}.
  * Thread-safe.
  */
@@ -29,6 +32,9 @@ final class ValueMemory {
 
     /** A value that was read is usually written again, with the copies of the log. */
     private static final int FIRST_WAIT_FACTOR = 2 + PendingCommand.LOG_COPIES;
+
+    /** The participants of one write together hold less than so many times the most of one command. */
+    private static final int OVERDRAFT_FACTOR = 2;
 
     /** Other writes wait while a large write is applied, and that takes longer with each key. */
     static final long LARGE_BYTES_MAX = 1L << 30;
@@ -72,6 +78,9 @@ final class ValueMemory {
         /** Whether the bytes, or the wait for them, belong to the budget for large runs. */
         private boolean isLarge;
 
+        /** See {@link Role#servesAttempt}. Set before the command takes memory in its role. */
+        boolean overdraws;
+
         /** A slow run may go on after its command was answered. */
         private boolean ended;
 
@@ -94,7 +103,6 @@ final class ValueMemory {
         this.commandBytesMax = node.commandBytesMax;
         this.budget = node.values;
         this.large = node.large;
-        node.join();
     }
 
     SequencerMemory node() {
@@ -135,7 +143,9 @@ final class ValueMemory {
         if (share.isLarge) { // Those that wait must not stop a run that has begun.
             return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
         } else if (bytes <= commandBytesMax) {
-            return budget.tryTake(share.tenant, bytes - share.bytes);
+            return (share.overdraws && budget.waiting() == 0)
+                    ? budget.tryOverdraw(share.tenant, bytes - share.bytes, OVERDRAFT_FACTOR * commandBytesMax)
+                    : budget.tryTake(share.tenant, bytes - share.bytes);
         } else if (large.tryTake(share.tenant, bytes)) {
             shrink(share, 0);
             share.isLarge = true;
@@ -239,11 +249,8 @@ final class ValueMemory {
     /** Stops counting copies, since a closed log does not report their end. */
     void close() {
         synchronized (node) {
-            if (!closed) {
-                count(-copiedBytes);
-                closed = true;
-                node.leave();
-            }
+            count(-copiedBytes);
+            closed = true;
         }
     }
 

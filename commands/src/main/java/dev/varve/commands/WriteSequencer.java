@@ -71,9 +71,6 @@ public final class WriteSequencer {
     /** For so long a run may keep the keys of other users from expiring. */
     private static final long PIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    /** So many runs of one tenant write pieces at once. More would only wait for the same log. */
-    private static final int LARGE_RUNS = 2;
-
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
 
@@ -89,7 +86,8 @@ public final class WriteSequencer {
     private final Executor pool;
     private final int quickSteps;
     private final Host host = new Host();
-    final ThreadShare largeRuns = new ThreadShare(LARGE_RUNS);
+    final ThreadShare largeRuns;
+    private final Consumer<Progress.Runs> spreading = this::spread;
     private final AtomicLong coldReads = new AtomicLong();
 
     /** Writes that have ended, in the order of the log. The holder of the lock removes them from the overlay. */
@@ -209,6 +207,8 @@ public final class WriteSequencer {
         this.expiry = new KeyExpiry(state, this);
         this.sweeper = new RowSweeper(state, this);
         this.spreadNanos = state.nanos();
+        this.largeRuns = node.largeRuns;
+        node.join(spreading);
     }
 
     /**
@@ -411,6 +411,7 @@ public final class WriteSequencer {
 
     /** Gives back this suspended sequencer's share of the node. Proposed writes give back theirs when they end. */
     public void leave() {
+        memory.node().leave(spreading);
         memory.close();
         act(settleWithLock());
     }
@@ -843,14 +844,21 @@ public final class WriteSequencer {
     private void advance(PendingCommand running, long nowNanos) {
         if (running.progress().advance(nowNanos) || nowNanos - spreadNanos >= Progress.SPREAD_NANOS) {
             spreadNanos = nowNanos;
-            lock.lock();
-            try {
-                Progress.spread(overlay.waitingCommands());
-            } finally {
-                lock.unlock();
-            }
-            settleWhatIsLeft();
+            memory.node().advanced(spread(Progress.Runs.NONE), nowNanos);
         }
+    }
+
+    /** See {@link Progress#spread}. */
+    private Progress.Runs spread(Progress.Runs others) {
+        Progress.Runs all;
+        lock.lock();
+        try {
+            all = Progress.spread(overlay.waitingCommands(), others);
+        } finally {
+            lock.unlock();
+        }
+        settleWhatIsLeft();
+        return all;
     }
 
     private void pinExpiryTime(Run run) {

@@ -3,13 +3,16 @@ package dev.varve.commands;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -99,6 +102,41 @@ class SequencerMemoryTest {
         other.finish();
 
         assertThat(waiting.committed).isPositive();
+    }
+
+    /** Computes for so many seconds by the clock of a log. */
+    private record Computation(FakeLog log, int seconds) implements Operation {
+        @Override
+        public List<byte[]> keys() {
+            return List.of(key(0));
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            for (int i = 0; i < seconds; i++) {
+                view.spend(20_000);
+                log.nanos += TimeUnit.SECONDS.toNanos(1);
+            }
+            return Result.of(true);
+        }
+    }
+
+    @Test
+    void aCommandThatWaitsForAThreadAdvancesWithTheRunsOfAnotherShard() {
+        long[] advanced = {0};
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void advanced(long nanos) {
+                advanced[0] = nanos;
+            }
+        };
+        Write waiting = new Write().add(new Computation(other.log, 1)).observedBy(observer);
+        other.sequencer.submit(waiting.command(MODEST), Durability.MAJORITY, new Answer());
+        one.submit(GREEDY, Commands.transact(new Computation(one.log, 5)));
+
+        one.finish();
+
+        assertThat(advanced[0]).isGreaterThanOrEqualTo(TimeUnit.SECONDS.toNanos(4));
     }
 
     @Test

@@ -52,7 +52,9 @@ final class SimulatedReplica implements ShardLeader.Group {
         this.group = group;
         this.cluster = group.cluster;
         this.store = new SimulatedStore(group);
-        this.sequencer = new WriteSequencer(store, log, cluster::soon, SequencerLimits.defaults());
+        this.sequencer = cluster.memory == null
+                ? new WriteSequencer(store, log, cluster::soon, SequencerLimits.defaults())
+                : new WriteSequencer(store, log, cluster::soon, cluster.memory);
         sequencer.suspend(notLeading());
         this.leader = sequencer.shard(group.id, cluster.new Node(), this, new ThreadShare(2));
         leader.bug = cluster.bug == null ? null : cluster.bug.inLeader;

@@ -93,6 +93,10 @@ final class SimulatedShards {
     /** What the root knows. Nodes learn from it only now and then. */
     final Node catalogue = new Node();
 
+    /** If set, the shards that are split off from now on lie on one node, and share this memory. */
+    @Nullable
+    SequencerMemory memory;
+
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;
 

@@ -239,6 +239,21 @@ class SpanningWriteTest {
     }
 
     @Test
+    void theLargestWriteFitsIntoTheMemoryOfANodeThatLeadsAllItsShards() {
+        cluster = new SimulatedShards(1, null);
+        cluster.memory = new SequencerMemory(leader(0).store, SequencerLimits.defaults(), 1);
+        cluster.splitAt("h", "p");
+        int bytes = SimulatedStore.BATCH_BYTES_MAX / 2 - 100;
+
+        Answer written = run("a", view -> List.of("i", "q").forEach(key -> view.put(bytes(key), new byte[bytes], 0)));
+        Answer copied = run("a", view -> view.copyKey(bytes("q"), bytes("j")));
+
+        assertThat(written.failure).isNull();
+        assertThat(copied.failure).isNull();
+        assertThat(List.of(keys(2), keys(3))).containsExactly(List.of("i", "j"), List.of("q"));
+    }
+
+    @Test
     void aScriptMayUseManyKeysThatItDoesNotName() {
         Answer answer = run("a", view -> {
             for (int i = 0; i < 1200; i++) {
