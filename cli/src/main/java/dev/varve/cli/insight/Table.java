@@ -30,7 +30,7 @@ public final class Table {
         return this;
     }
 
-    /** @param cells one for each column, without control characters */
+    /** Adds a row. It has a cell for each column, without control characters. */
     public void add(String... cells) {
         rows.add(List.of(cells));
     }

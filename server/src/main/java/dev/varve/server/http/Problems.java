@@ -14,7 +14,7 @@ final class Problems {
     private static final String SEE_USERS =
             "See the current state in /v1/users. It is safe to request the change again.";
     private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
-    private static final String NOTHING_CHANGED = "Nothing was changed.";
+    private static final String BEFORE_REMEDY = "; nothing was changed. ";
     private static final String SEE_LOG = "See the log of the server.";
 
     private static final Problem UNAUTHENTICATED = new Problem(
@@ -66,16 +66,23 @@ final class Problems {
                 SEE_SHARDS);
     }
 
-    /** The failure of a change of the shards. Its message has the remedy, and the usual ones concern keys. */
+    /** The failure of a change of the shards. The usual remedies concern keys, so a refusal brings its own. */
     static Problem ofShardChange(ServiceException failure) {
-        return switch (failure.kind()) {
-            case OUTCOME_UNKNOWN -> new Problem(ErrorCode.OUTCOME_UNKNOWN, sentence(failure), SEE_SHARDS);
-            case INVALID_ARGUMENT, BLOCKED, UNSUPPORTED_VERSION ->
-                new Problem(ErrorCode.INVALID_ARGUMENT, sentence(failure), NOTHING_CHANGED);
-            case DISK_FULL -> new Problem(ErrorCode.DISK_FULL, sentence(failure), NOTHING_CHANGED);
-            case OVERLOADED -> new Problem(ErrorCode.OVERLOADED, sentence(failure), TRY_AGAIN);
-            default -> of(failure);
+        ErrorCode code = switch (failure.kind()) {
+            case OUTCOME_UNKNOWN -> ErrorCode.OUTCOME_UNKNOWN;
+            case INVALID_ARGUMENT, BLOCKED, UNSUPPORTED_VERSION -> ErrorCode.INVALID_ARGUMENT;
+            case DISK_FULL -> ErrorCode.DISK_FULL;
+            case OVERLOADED -> ErrorCode.OVERLOADED;
+            default -> null;
         };
+        if (code == null) {
+            return of(failure);
+        }
+        String text = sentence(failure);
+        int remedy = text.lastIndexOf(BEFORE_REMEDY) + BEFORE_REMEDY.length();
+        return text.contains(BEFORE_REMEDY)
+                ? new Problem(code, text.substring(0, remedy - 1), text.substring(remedy))
+                : new Problem(code, text, code == ErrorCode.OUTCOME_UNKNOWN ? SEE_SHARDS : "Nothing was changed.");
     }
 
     /** The deadline passed while a user was being changed. */

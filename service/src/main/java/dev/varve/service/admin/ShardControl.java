@@ -58,8 +58,9 @@ public final class ShardControl {
                 replicas + " replicas",
                 preview
                         ? shards.admin().enable(replicas, caller.sender(), deadlineNanos)
-                        : invalid("shards are a preview: backups end, and shards cannot be disabled again. To accept"
-                                + " that, add preview=true"));
+                        : invalid(
+                                "shards are a preview, end the backups, and cannot be disabled again",
+                                "To accept that, add preview=true"));
     }
 
     /** Splits at a key, or a shard near its middle. Exactly one of them must be given. */
@@ -72,9 +73,10 @@ public final class ShardControl {
         } else if (key == null && shard != null) {
             begun = shards.admin().split(shard, caller.sender(), deadlineNanos);
         } else {
-            begun = invalid("a split needs either a key or a shard");
+            begun = invalid("a split needs either a key or a shard", "Give one of them");
         }
-        return job(caller, "shards-split", key != null ? "at " + ShownKey.shortened(key) : "shard " + shard, begun);
+        String target = key != null ? "at " + ShownKey.shortened(key) : shard != null ? "shard " + shard : "";
+        return job(caller, "shards-split", target, begun);
     }
 
     /**
@@ -106,8 +108,9 @@ public final class ShardControl {
                 done -> kept);
     }
 
-    private static CompletableFuture<Job> invalid(String message) {
-        return CompletableFuture.failedFuture(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, message));
+    private static CompletableFuture<Job> invalid(String cause, String remedy) {
+        return CompletableFuture.failedFuture(new ServiceException(
+                ServiceException.Kind.INVALID_ARGUMENT, cause + "; nothing was changed. " + remedy));
     }
 
     private CompletableFuture<ShardJob> job(Caller caller, String action, String target, CompletableFuture<Job> begun) {

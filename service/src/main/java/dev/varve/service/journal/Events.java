@@ -144,13 +144,15 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     }
 
     /** Records that this node has known no leader for some seconds. */
-    void leaderless(Instant since, String last) {
+    void leaderless(Instant since, String last, boolean sharded) {
         draft("election", "none")
                 .at(since)
                 .about(last, null)
                 .warningIf(true)
                 .record((last.equals(node) ? node + " lost its majority" : node + " lost the leader " + last)
-                        + ", and found no new leader. Its requests fail until a majority of the nodes is back.");
+                        + ", and found no new leader. "
+                        + (sharded ? "Changes of users, members and shards" : "Its requests")
+                        + " fail until a majority of the nodes is back.");
     }
 
     /** @param last what the last process has left in the file */
