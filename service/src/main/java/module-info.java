@@ -14,6 +14,7 @@ module dev.varve.service {
     exports dev.varve.service.admin;
     exports dev.varve.service.backup;
     exports dev.varve.service.counts;
+    exports dev.varve.service.feeds;
     exports dev.varve.service.insight;
     exports dev.varve.service.journal;
     exports dev.varve.service.waits;

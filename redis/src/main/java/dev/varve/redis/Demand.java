@@ -3,9 +3,12 @@ package dev.varve.redis;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
+import dev.varve.storage.KeyRange;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** What a blocking command waits for. The methods that take a view only read, and one thread calls them. */
@@ -20,18 +23,21 @@ public final class Demand {
     private final RedisCommand command;
     private final KeyType type;
     private final List<byte[]> keys;
+
+    /** The index of the first key among the arguments. The others follow it, and the ids of streams follow them. */
+    private final int firstKey;
+
     private final long timeoutMillis;
 
     /** Has ids in place of {@code $} once the wait has begun. */
     private volatile Arguments arguments;
-
-    private boolean begun;
 
     private Demand(RedisCommand command, Arguments arguments, KeyType type, int[] keyIndexes, long timeoutMillis) {
         this.command = command;
         this.arguments = arguments;
         this.type = type;
         this.keys = Arrays.stream(keyIndexes).mapToObj(arguments::key).toList();
+        this.firstKey = keyIndexes[0];
         this.timeoutMillis = timeoutMillis;
     }
 
@@ -94,7 +100,6 @@ public final class Demand {
      * whatever other commands wait: it will fail, or a stream has entries for it.
      */
     public boolean begin(KeyView view) {
-        begun = true;
         try {
             if (type == KeyType.STREAM) {
                 arguments = StreamRead.resolved(call(view)).in(arguments.database());
@@ -111,9 +116,47 @@ public final class Demand {
         }
     }
 
-    /** Returns whether a command that reads streams would now get entries or an error. */
-    public boolean hasEntries(KeyView view) {
-        return begun && StreamRead.isReady(call(view));
+    /** Returns whether the command would now get elements, entries or an error. It must have {@link #begin begun}. */
+    public boolean isReady(KeyView view) {
+        return type == KeyType.STREAM
+                ? StreamRead.isReady(call(view))
+                : keys.stream().anyMatch(key -> view.type(key) == type && elements(view, key) > 0);
+    }
+
+    /** Returns the same command for those of its keys that lie in a range. At least one must. */
+    public Demand within(KeyRange range) {
+        if (keys.size() == 1 || keys.stream().allMatch(range::contains)) {
+            return this;
+        }
+        Arguments all = arguments;
+        int count = keys.size();
+        int end = firstKey + (type == KeyType.STREAM ? 2 : 1) * count;
+        byte[][] kept = IntStream.range(0, all.size())
+                .filter(i -> i < firstKey || i >= end || range.contains(keys.get((i - firstKey) % count)))
+                .mapToObj(all::bytes)
+                .toArray(byte[][]::new);
+        int own = (int) keys.stream().filter(range::contains).count();
+        if (command.name().endsWith("mpop")) {
+            kept[firstKey - 1] = Integer.toString(own).getBytes(StandardCharsets.US_ASCII);
+        }
+        int[] indexes = IntStream.range(firstKey, firstKey + own).toArray();
+        return new Demand(command, new Arguments(kept, all.database()), type, indexes, timeoutMillis);
+    }
+
+    /** Takes over the ids that the part {@link #within} a range has found for {@code $}. */
+    public void resolve(KeyRange range, Arguments part) {
+        Arguments all = arguments;
+        if (type != KeyType.STREAM || part.equals(all)) {
+            return;
+        }
+        byte[][] resolved = IntStream.range(0, all.size()).mapToObj(all::bytes).toArray(byte[][]::new);
+        int id = firstKey + (part.size() - firstKey) / 2;
+        for (int i = 0; i < keys.size(); i++) {
+            if (range.contains(keys.get(i))) {
+                resolved[firstKey + keys.size() + i] = part.bytes(id++);
+            }
+        }
+        arguments = new Arguments(resolved, all.database());
     }
 
     /** Returns the number of elements of a list or a sorted set; 0 for any other key. */

@@ -26,6 +26,7 @@ import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.waits.WaitingMemory;
 import dev.varve.service.waits.Waits;
@@ -142,13 +143,13 @@ final class ClientPorts {
         LogSyncMetrics syncs = new LogSyncMetrics();
         served.addListener(syncs);
         loops.network().traffic().serve(served);
-        Watches watches = new Watches(served, pool);
+        ShardLogs logs = new ShardLogs(served, pool);
+        Watches watches = new Watches(logs);
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         BackupService backups = new BackupService(served, pool, audit, journal, environment);
         ClusterAdmin admin = new ClusterAdmin(served, audit);
         Waits waits = Waits.of(
-                served,
-                pool,
+                logs,
                 audit,
                 admin.questions(),
                 new WaitingMemory(loops.network().memory().large()),

@@ -2,11 +2,13 @@ package dev.varve.service;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Snapshot;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Lets the node itself read its own copy of the keys, on a thread that may wait for the disk. Thread-safe. */
 public final class LocalKeys {
@@ -23,10 +25,10 @@ public final class LocalKeys {
         this.access = new AccessControl(served, audit, null, true, false);
     }
 
-    /** Applies a function to a view of one revision. The view only reads, and has all rights. */
-    public <T> T look(Function<KeyView, T> function) {
+    /** Applies a function to a view of one revision of a replica. The view only reads, and has all rights. */
+    public <T extends @Nullable Object> T look(Replica replica, Function<KeyView, T> function) {
         ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, served.nanos() + LOOK_NANOS_MAX);
-        Reading reading = new Reading(access.node(), served, pool, terms, new NeverWaits());
+        Reading reading = new Reading(access.node(), replica, pool, terms, new NeverWaits());
         reading.whenTimeIsLogged(() -> {}); // A stale read goes on at once, and hides what has expired by this clock.
         try (Snapshot snapshot = reading.snapshot()) {
             return function.apply(ReadView.waiting(reading, snapshot, bytes -> true));

@@ -185,6 +185,47 @@ public final class Changes implements AutoCloseable {
         }
     }
 
+    /**
+     * Like {@link #visitNext}, but shows only the next record of a large write.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public boolean visitRecord(WriteVisitor visitor) {
+        openCheck.run();
+        rows = List.of();
+        try {
+            return reader.nextRecord(frame -> show(frame, visitor));
+        } catch (IOException e) {
+            throw failure.apply(e);
+        }
+    }
+
+    /**
+     * Returns where the write continues while {@link #isWithinWrite}, and otherwise 0.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public long nextPart() {
+        return reader.nextPart();
+    }
+
+    /**
+     * Moves into the next write, to the {@link #nextPart} of another reader. That may have read another replica.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public void continueAt(long part) {
+        var _ = visitRecord(WriteVisitor.NONE);
+        try {
+            reader.skipTo(part);
+        } catch (IOException e) {
+            throw failure.apply(e);
+        }
+    }
+
     private void show(FrameCursor frame, WriteVisitor visitor) {
         if (frame.kind() == FrameKind.MESSAGE) {
             visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, frame::value);

@@ -11,6 +11,21 @@ import java.util.function.Supplier;
 @SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
 public interface WriteVisitor {
 
+    /** Ignores everything. */
+    WriteVisitor NONE = new WriteVisitor() {
+        @Override
+        public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {}
+
+        @Override
+        public void delete(byte[] key, boolean expired) {}
+
+        @Override
+        public void deleteRange(KeyRange range) {}
+
+        @Override
+        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+    };
+
     /**
      * A string was set, or a collection was created or changed.
      *

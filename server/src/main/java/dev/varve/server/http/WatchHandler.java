@@ -282,7 +282,7 @@ final class WatchHandler implements Watcher {
             }
         } else if (pendingBytes > 0) {
             flush(); // As above. The client was too slow for the next one.
-        } else {
+        } else if (!open.waits()) {
             reading = true;
             read(0);
         }
@@ -357,7 +357,7 @@ final class WatchHandler implements Watcher {
         } else if (piece.recordBytes() > 0) {
             reading = true;
             read(piece.recordBytes());
-        } else if (connection.loop().now() - sentNanos > heartbeatNanos) {
+        } else if (!inLine && connection.loop().now() - sentNanos > heartbeatNanos) {
             sendProgress(open.position());
         } else {
             goOn();

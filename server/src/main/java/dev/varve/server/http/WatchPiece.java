@@ -7,7 +7,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,7 +57,11 @@ record WatchPiece(
         int needed = 0;
         while (!lines.isInLine() || lines.drain(room)) {
             if (lines.isInLine()) { // The line keeps the memory of its first record.
-                lines.add(Objects.requireNonNull(watch.next()));
+                WatchedWrite more = watch.next();
+                if (more == null) {
+                    break;
+                }
+                lines.add(more);
                 continue;
             }
             needed = watch.bytesAhead();

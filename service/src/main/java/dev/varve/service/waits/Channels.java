@@ -4,11 +4,13 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.Audience;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.waits.Topics.Topic;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -18,11 +20,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The subscribers of a node. Messages and keyspace notifications come from the applied log, so the subscribers of all
- * nodes see one order. A subscriber gets every message from its confirmation on, or is disconnected.
+ * nodes see one order within each shard. A subscriber gets every message from its confirmation on, or is disconnected.
  */
 public final class Channels implements AutoCloseable {
 
@@ -34,6 +38,7 @@ public final class Channels implements AutoCloseable {
     /** The most that the different patterns of one feed may weigh. As much again is kept for feeds with few. */
     private static final int WEIGHT_MAX = 32 << 10;
 
+    private final ShardLogs logs;
     private final WaitingMemory memory;
     private final LogFollower follower;
     private final Topics topics;
@@ -69,10 +74,11 @@ public final class Channels implements AutoCloseable {
     }
 
     /** @param databases the number of Redis databases, by which notifications name keys */
-    public Channels(ServedStore served, WaitingMemory memory, int databases) {
+    public Channels(ShardLogs logs, WaitingMemory memory, int databases) {
+        this.logs = logs;
         this.memory = memory;
-        this.topics = new Topics(name -> served.users().known().named(name));
-        this.follower = new LogFollower("varve-channels", served, new Published());
+        this.topics = new Topics(name -> logs.served().users().known().named(name));
+        this.follower = new LogFollower("varve-channels", logs, Interest.Kind.MESSAGES, new Published());
         this.feeds = new Feeds(topics, databases, follower, this::disconnect);
     }
 
@@ -184,7 +190,10 @@ public final class Channels implements AutoCloseable {
                 List<byte[]> names,
                 long withinNanos,
                 Confirmations then) {
-            follower.whenCurrent(withinNanos, failure -> {
+            Supplier<List<KeyRange>> keys = () -> names.stream()
+                    .flatMap(name -> new Topic(kind, Names.of(name)).keys().stream())
+                    .toList();
+            follower.whenCurrent(keys, withinNanos, failure -> {
                 try {
                     if (failure != null) {
                         throw failure;
@@ -216,6 +225,9 @@ public final class Channels implements AutoCloseable {
                 if (!held.containsKey(name)) {
                     Topic topic = topics.add(user, kind, name);
                     target.add(topic);
+                    if (logs.isSharded()) {
+                        topic.keys().forEach(follower.feeds()::want);
+                    }
                     held.put(topic.name, new Subscription(topic, user, tenant));
                 }
                 counts[i] = held.size();
@@ -318,6 +330,12 @@ public final class Channels implements AutoCloseable {
             atOnce(out -> out.add(subscriber, 0, () -> subscriber.disconnect(reason)));
         }
 
+        private boolean needs(KeyRange keys) {
+            return own.values().stream()
+                    .flatMap(held -> held.values().stream())
+                    .anyMatch(each -> each.topic.keys().stream().anyMatch(keys::overlaps));
+        }
+
         private void dropAll() {
             closed = true;
             own.values().forEach(held -> held.values().forEach(this::drop));
@@ -386,17 +404,22 @@ public final class Channels implements AutoCloseable {
         }
 
         @Override
-        public void skipped() {
-            disconnectAll("this node has skipped a part of the log");
+        public Stream<KeyRange> keys() {
+            return topics.keys();
         }
 
         @Override
-        public void cutOff(ServiceException failure) {
-            disconnectAll(String.valueOf(failure.getMessage()));
+        public void skipped(KeyRange keys) {
+            disconnectAll(keys, "this node has skipped a part of the log");
         }
 
-        private void disconnectAll(String reason) {
-            List.copyOf(clients).forEach(client -> client.disconnect(reason));
+        @Override
+        public void cutOff(KeyRange keys, ServiceException failure) {
+            disconnectAll(keys, String.valueOf(failure.getMessage()));
+        }
+
+        private void disconnectAll(KeyRange keys, String reason) {
+            clients.stream().filter(client -> client.needs(keys)).toList().forEach(client -> client.disconnect(reason));
         }
 
         @Override

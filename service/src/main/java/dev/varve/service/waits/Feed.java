@@ -31,6 +31,7 @@ final class Feed {
     /**
      * A message or a deleted key of the log. Feeds share it.
      *
+     * @param revision orders it among the tasks: a {@linkplain LogFollower#position position} of the follower
      * @param bytes its memory
      */
     record Event(long revision, int bytes, Supplier<List<Message>> messages) {}
@@ -178,11 +179,6 @@ final class Feed {
         return eventBytes;
     }
 
-    /** Returns whether the event of a revision would be the first one of its write. */
-    boolean beginsWrite(long revision) {
-        return events.isEmpty() || events.getLast().revision != revision;
-    }
-
     /** Returns whether a message is being delivered, or waits for that. */
     boolean hasMessages() {
         return served < receivers.size() || unmatched.hasNext() || messages.hasNext() || !events.isEmpty();
@@ -190,6 +186,11 @@ final class Feed {
 
     boolean hasTasks() {
         return !tasks.isEmpty();
+    }
+
+    /** Returns whether a task needs only the events up to a revision. */
+    boolean mayRunTask(long revision) {
+        return !tasks.isEmpty() && tasks.getFirst().revision <= revision;
     }
 
     /** Drops the messages, which have no subscriber any more. */

@@ -3,11 +3,16 @@ package dev.varve.service.waits;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Audience;
+import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.ShardFeed;
+import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.waits.Feed.Event;
 import dev.varve.service.waits.Topics.Topic;
-import dev.varve.storage.Changes;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +27,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Shares the follower's thread and the event loops between the {@linkplain Feed feeds}. The log is read once for all of
  * them. Each feed with work then gets one turn in each round. A feed that falls behind reads the log by itself until it
- * has caught up, so it loses nothing, and delays no other feed.
+ * has caught up, so it loses nothing, and delays no other feed. With shards it reads only those in which it has missed
+ * an event.
  *
  * <p>Belongs to the follower's thread, except for {@link #receivers}.
  */
@@ -37,7 +43,7 @@ final class Feeds implements Audience {
     private static final int EVENT_BYTES_MAX = 1 << 20;
 
     private static final int TURN_BYTES = 256 << 10;
-    private static final int TURN_WRITES = 1024;
+    private static final int TURN_RECORDS = 1024;
 
     /** So many comparisons of bytes count as one step of a command. */
     private static final int STEP_BYTES = 64;
@@ -50,11 +56,23 @@ final class Feeds implements Audience {
 
         boolean awaitsGrant;
 
-        /** The revision up to which a feed that is behind has got its events; -1 if it keeps up. */
+        /** The follower's position up to which a feed that is behind has got its events; -1 if it keeps up. */
         long position = -1;
 
+        /** The follower's position when the feed last took an event from it. */
+        long offered = -1;
+
+        /** The logs in which it is behind; null if it keeps up. */
         @Nullable
-        Changes reader;
+        ShardFeeds readers;
+
+        /** Where the follower was in these logs when it had the position {@link #goal}. */
+        final Map<KeyRange, Long> goals = new HashMap<>(0);
+
+        long goal = -1;
+
+        /** Whether its last turn has delivered all events. */
+        boolean drained;
 
         /** Its part of {@link Feeds#rereading}. */
         long readBytes;
@@ -130,11 +148,20 @@ final class Feeds implements Audience {
 
     private void offer(Feed feed, Event event) {
         Progress progress = progress(feed);
-        if (progress.position < 0 && feed.eventBytes() > EVENT_BYTES_MAX && feed.beginsWrite(event.revision())) {
-            progress.position = event.revision() - 1;
-        } else if (progress.position < 0) {
-            feed.add(event);
+        ShardFeeds readers = progress.readers;
+        ShardFeed source = follower.visited();
+        if (readers != null && !readers.overlapping(source.keys()).isEmpty()) {
+            return;
+        } else if (feed.eventBytes() <= EVENT_BYTES_MAX || progress.offered == follower.position()) {
+            progress.offered = follower.position();
+            feed.add(readers == null ? event : new Event(progress.position + 1, event.bytes(), event.messages()));
+            return;
+        } else if (readers == null) {
+            readers = follower.feeds().sibling(feed.tenant);
+            progress.readers = readers;
+            progress.position = follower.position();
         }
+        readers.addAt(source);
     }
 
     // ---- Turns ----
@@ -153,7 +180,7 @@ final class Feeds implements Audience {
             try {
                 boolean ready = readOn(feed, progress) && !feed.isHeldUp();
                 hadTurn = (ready || progress.grantedBytes > 0) && takeTurn(feed, progress); // Returns an unused grant.
-            } catch (StoreException e) {
+            } catch (StoreException | ServiceException e) {
                 lost.accept(feed, "it is behind, and cannot read the log: " + e.getMessage());
             } catch (RuntimeException | Error e) { // Such as a lack of memory. The other feeds must be served.
                 logger.error("Unexpected error while serving subscribers", e);
@@ -190,6 +217,7 @@ final class Feeds implements Audience {
             long used = Math.min(bytes, out.bytes());
             underWay.release(feed.tenant, bytes - used);
             out.send(() -> underWay.release(feed.tenant, used));
+            progress.drained = !feed.hasMessages();
         }
         return true;
     }
@@ -209,40 +237,82 @@ final class Feeds implements Audience {
 
     // ---- Feeds that are behind ----
 
-    /** Reads further writes for a feed that is behind and has no events. Returns false if it must wait for memory. */
+    /** Reads on for a feed that is behind and has no events. Returns false if it must wait for memory or a page. */
     private boolean readOn(Feed feed, Progress progress) {
-        if (progress.position < 0 || feed.hasMessages()) {
+        ShardFeeds readers = progress.readers;
+        if (readers == null || (feed.hasMessages() && !progress.drained)) {
             return true;
         }
         rereading.release(feed.tenant, progress.readBytes);
         progress.readBytes = 0;
-        Changes reader = progress.reader == null ? follower.changes(progress.position) : progress.reader;
-        progress.reader = reader;
-        long bytes = Math.clamp(reader.bytesAhead(), EVENT_BYTES_MAX, rereading.capacity());
+        readers.all().forEach(ShardFeed::refresh);
+        int ahead = readers.all().stream().mapToInt(ShardFeed::bytesAhead).max().orElse(0);
+        long bytes = Math.clamp(ahead, EVENT_BYTES_MAX, rereading.capacity());
         if (!rereading.tryTake(feed.tenant, bytes)) {
             return false;
         }
         progress.readBytes = bytes;
-        WriteVisitor own = new EventRouter(topics, databases, List.of(feed), () -> reader.position() + 1, Feed::add);
-        long end = Math.min(follower.position(), progress.position + TURN_WRITES);
-        boolean more = true;
-        while (more && reader.position() < end) {
-            more = reader.visitNext(own) && feed.eventBytes() < EVENT_BYTES_MAX && reader.bytesAhead() <= bytes;
+        progress.drained = false;
+        if (progress.goal < 0) {
+            progress.goal = follower.position();
+            follower.feeds().all().forEach(each -> progress.goals.put(each.keys(), each.position()));
         }
-        reader.pause();
-        progress.position = reader.position();
-        if (progress.position >= follower.position()) {
+        long before = feed.eventBytes();
+        int records = 0;
+        for (ShardFeed reader : readers.all()) {
+            records += read(feed, progress, reader, before + EVENT_BYTES_MAX, bytes);
+        }
+        readers.pause();
+        readers.fetch(reader -> !reader.hasPage());
+        if (readers.all().isEmpty()) {
             keepUp(progress);
+        } else if (hasReachedGoal(readers, progress)) {
+            progress.position = progress.goal;
+            progress.goal = -1;
+            progress.goals.clear();
         }
-        return true;
+        return records > 0 || progress.readers == null || feed.hasMessages() || feed.mayRunTask(progress.position);
+    }
+
+    /** Reads records of one log, and closes the reader when it has reached the follower. Returns their number. */
+    private int read(Feed feed, Progress progress, ShardFeed reader, long eventBytesMax, long recordBytesMax) {
+        List<ShardFeed> leading = follower.feeds().overlapping(reader.keys());
+        List<Event> events = new ArrayList<>();
+        WriteVisitor own = new EventRouter(
+                topics, databases, List.of(feed), () -> progress.position + 1, (same, event) -> events.add(event));
+        int records = 0;
+        while (leading.stream().anyMatch(other -> other.comparePlace(reader) > 0)) {
+            boolean isFull = records >= TURN_RECORDS
+                    || feed.eventBytes() >= eventBytesMax
+                    || (records > 0 && reader.bytesAhead() > recordBytesMax);
+            if (isFull || !reader.next(own)) {
+                return records;
+            }
+            records++;
+            // A page lacks the records without events, so the reader may have passed the follower.
+            if (leading.stream().anyMatch(other -> other.comparePlace(reader) >= 0)) {
+                events.forEach(feed::add);
+            }
+            events.clear();
+        }
+        reader.close();
+        return records;
+    }
+
+    private static boolean hasReachedGoal(ShardFeeds readers, Progress progress) {
+        return progress.goals.entrySet().stream()
+                .allMatch(goal -> readers.overlapping(goal.getKey()).stream()
+                        .allMatch(reader -> reader.position() >= goal.getValue()));
     }
 
     private static void keepUp(Progress progress) {
-        if (progress.reader != null) {
-            progress.reader.close();
+        if (progress.readers != null) {
+            progress.readers.close();
         }
-        progress.reader = null;
+        progress.readers = null;
         progress.position = -1;
+        progress.goal = -1;
+        progress.goals.clear();
     }
 
     /** Closes the readers. The follower's thread must have ended. */

@@ -1,22 +1,30 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.Consistency;
-import dev.varve.replication.node.ServedStore;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
-import dev.varve.storage.Changes;
-import dev.varve.storage.Store;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.ShardFeed;
+import dev.varve.service.feeds.ShardFeeds;
+import dev.varve.service.feeds.ShardLogs;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
 import dev.varve.storage.io.OwnedThread;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * A thread that follows the applied log for one listener, and runs the listener's tasks. It works in rounds: first the
  * new writes, then the tasks. So a task runs after every write that was visible when the task was queued.
+ *
+ * <p>With shards it follows those that have the listener's keys, each in the order of its own log.
  */
 final class LogFollower implements AutoCloseable {
 
@@ -33,6 +43,9 @@ final class LogFollower implements AutoCloseable {
     private static final Logger logger = LoggerFactory.getLogger(LogFollower.class);
     private static final Duration LONGEST_WAIT = Duration.ofMillis(250);
     private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** With shards, the feeds are compared with the listener's keys at this interval. */
+    private static final long REVIEW_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** Rounds with writes are this far apart, so that many writes wake the thread only once. Tasks do not wait. */
     private static final long PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
@@ -51,37 +64,63 @@ final class LogFollower implements AutoCloseable {
         /** Returns whether any client waits. */
         boolean hasClients();
 
-        /** Writes may have been missed, for example because a checkpoint has replaced the store. */
-        void skipped();
+        /** Returns the keys and channels that clients wait for. The start of each range is a prefix of its keys. */
+        Stream<KeyRange> keys();
 
-        /** No leader has confirmed for {@link #SILENCE_NANOS_MAX} that this node gets the writes of its cluster. */
-        void cutOff(ServiceException failure);
+        /** Writes of some keys may have been missed, for example because a checkpoint has replaced the store. */
+        void skipped(KeyRange keys);
+
+        /** No leader has confirmed for {@link #SILENCE_NANOS_MAX} that this node gets the writes of some keys. */
+        void cutOff(KeyRange keys, ServiceException failure);
 
         /** The writes and the tasks of a round are done. */
         void roundEnded();
     }
 
-    private final ServedStore served;
+    /** A task that waits until the feeds have reached the confirmed revisions of their shards. */
+    private record Awaited(
+            List<KeyRange> keys,
+            List<ShardLogs.Confirmed> shards,
+            long deadlineNanos,
+            Consumer<@Nullable ServiceException> task) {}
+
+    /** The questions to the leader of some keys. */
+    private static final class Contact {
+        boolean asking;
+
+        /** When the first of the questions began that have failed in a row; null if the last one has not. */
+        @Nullable
+        Long silentSinceNanos;
+    }
+
+    private final ShardLogs logs;
     private final Listener listener;
     private final OwnedThread thread;
     private final AtomicBoolean started = new AtomicBoolean();
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
     // The following fields belong to the thread.
-    private @Nullable Store store;
-    private @Nullable Changes changes;
+    private final ShardFeeds feeds;
+    private final List<Awaited> awaited = new ArrayList<>();
+    private final Map<KeyRange, Contact> contacts = new HashMap<>();
+    private @Nullable ShardFeed visited;
+    private long position;
     private boolean failing;
     private long neededNanos;
     private long askedNanos;
-    private boolean asking;
+    private boolean isReviewed;
+    private long reviewedNanos;
 
-    /** When the first of the questions to the leader began that have failed in a row; null if the last one has not. */
-    private @Nullable Long silentSinceNanos;
-
-    LogFollower(String name, ServedStore served, Listener listener) {
-        this.served = served;
+    /** @param kind what the listener needs of the writes */
+    LogFollower(String name, ShardLogs logs, Interest.Kind kind, Listener listener) {
+        this.logs = logs;
         this.listener = listener;
         this.thread = new OwnedThread(name, this::run);
+        this.feeds = new ShardFeeds(logs, Tenant.SYSTEM, kind, this::wanted, thread::wake);
+    }
+
+    private Stream<KeyRange> wanted() {
+        return Stream.concat(listener.keys(), awaited.stream().flatMap(each -> each.keys.stream()));
     }
 
     /** Runs a task in the next round. */
@@ -94,26 +133,70 @@ final class LogFollower implements AutoCloseable {
     }
 
     /**
-     * Runs a task once this node has applied every write that was answered before this call, on whatever node.
+     * Runs a task once the listener has got every write of some keys that was answered before this call, on whatever
+     * node. Only a spanning write may come later.
      *
+     * @param keys returns at least one range. It is called on any thread, and only if there are shards
      * @param task receives null, or why no leader has confirmed that in time
      */
-    void whenCurrent(long withinNanos, Consumer<@Nullable ServiceException> task) {
-        served.replica()
+    void whenCurrent(Supplier<List<KeyRange>> keys, long withinNanos, Consumer<@Nullable ServiceException> task) {
+        long deadlineNanos = logs.nanos() + withinNanos;
+        if (logs.isSharded()) {
+            whenShardsAreCurrent(keys.get(), deadlineNanos, task);
+            return;
+        }
+        logs.served()
+                .replica()
                 .awaitCurrent(
                         Consistency.LINEARIZABLE,
-                        served.nanos() + withinNanos,
-                        failure -> execute(() -> task.accept(failure == null ? null : ServiceException.of(failure))));
+                        deadlineNanos,
+                        failure -> execute(() -> {
+                            if (logs.isSharded()) {
+                                whenShardsAreCurrent(keys.get(), deadlineNanos, task);
+                            } else {
+                                task.accept(failure == null ? null : ServiceException.of(failure));
+                            }
+                        }));
     }
 
-    /** The revision up to which the listener has got all writes; 0 while the log cannot be read. For the thread. */
+    private void whenShardsAreCurrent(
+            List<KeyRange> keys, long deadlineNanos, Consumer<@Nullable ServiceException> task) {
+        logs.confirm(
+                keys,
+                deadlineNanos,
+                (shards, failure) -> execute(() -> {
+                    if (failure == null) {
+                        awaited.add(new Awaited(keys, shards, deadlineNanos, task));
+                        keys.forEach(this::follow);
+                    } else {
+                        task.accept(failure);
+                    }
+                }));
+    }
+
+    /** Gives the listener the later writes of some keys too. For the thread, like the following methods. */
+    void follow(KeyRange keys) {
+        List<ShardFeed> before = feeds.all();
+        feeds.addShards(keys, ShardFeed.NOW);
+        feeds.want(keys);
+        if (feeds.all().size() > before.size()) {
+            thread.wake();
+        }
+    }
+
+    /** Returns the feeds that the listener gets its writes from. */
+    ShardFeeds feeds() {
+        return feeds;
+    }
+
+    /** Returns the feed whose record the listener is being shown. */
+    ShardFeed visited() {
+        return Objects.requireNonNull(visited);
+    }
+
+    /** The number of records that the listener has got. */
     long position() {
-        return changes == null ? 0 : changes.position();
-    }
-
-    /** Opens another reader of the log that is being followed. For the thread. */
-    Changes changes(long after) {
-        return Objects.requireNonNull(store).changes(after);
+        return position;
     }
 
     private void run() {
@@ -122,100 +205,161 @@ final class LogFollower implements AutoCloseable {
             for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
                 due.add(task);
             }
-            long now = served.nanos();
-            if (!due.isEmpty() || listener.hasClients() || listener.hasWork()) {
+            long now = logs.nanos();
+            if (!due.isEmpty() || !awaited.isEmpty() || listener.hasClients() || listener.hasWork()) {
                 neededNanos = now;
             } else if (now - neededNanos > SECOND_NANOS) { // A worker usually comes back at once.
-                stopReading();
-                silentSinceNanos = null;
+                feeds.close();
+                contacts.clear();
                 thread.await(Long.MAX_VALUE);
                 continue;
             }
-            boolean busy = catchUp();
+            guard(() -> review(now));
+            boolean busy = false;
+            for (ShardFeed feed : feeds.all()) {
+                busy |= catchUp(feed);
+            }
             due.forEach(LogFollower::guard);
             due.clear();
-            guard(() -> askLeader(now));
+            if (!awaited.isEmpty()) {
+                guard(() -> runAwaited(now));
+            }
+            guard(() -> askLeaders(now));
             guard(listener::roundEnded);
             awaitWork(busy || listener.hasWork());
         }
-        stopReading();
+        feeds.close();
     }
 
-    /** Gives the new writes to the listener, and returns whether there were any. */
-    private boolean catchUp() {
+    /** Opens the feeds that are needed, and closes the others. */
+    private void review(long now) {
+        if (!logs.isSharded()) {
+            if (feeds.all().isEmpty()) {
+                feeds.add(Descriptor.ROOT, KeyRange.all(), ShardFeed.NOW);
+            }
+        } else if (!isReviewed || now - reviewedNanos > REVIEW_NANOS) {
+            reviewedNanos = now;
+            isReviewed = true;
+            feeds.keepWanted();
+            wanted().forEach(keys -> feeds.addShards(keys, ShardFeed.NOW));
+        }
+    }
+
+    /** Gives the new writes of a feed to the listener, and returns whether there were any. */
+    private boolean catchUp(ShardFeed feed) {
         try {
-            Store followed = store;
-            Changes reader = changes;
-            if (followed == null || reader == null) {
-                followed = served.replica().store();
-                reader = followed.changes(followed.revision());
-                store = followed;
-                changes = reader;
-                listener.skipped();
+            boolean begins = feed.position() == ShardFeed.NOW;
+            long from = position;
+            visited = feed;
+            feed.refresh();
+            while (!thread.isStopping() && feed.next(listener.visitor())) {
+                position++;
             }
-            long from = reader.position();
-            long target = followed.revision();
-            boolean more = true;
-            while (more && reader.position() < target) {
-                more = !thread.isStopping() && reader.visitNext(listener.visitor());
+            if (begins && feed.position() != ShardFeed.NOW) {
+                failing = false;
+                listener.skipped(feed.keys());
             }
-            failing = false;
-            return from < target;
+            return from < position;
         } catch (RuntimeException | Error e) {
-            failed(e);
+            failed(feed, e);
             return false;
         }
     }
 
+    private void runAwaited(long now) {
+        List<Runnable> due = new ArrayList<>();
+        awaited.removeIf(each -> {
+            boolean reached = each.shards.stream().allMatch(shard -> hasReached(shard, each.keys));
+            return (reached || now - each.deadlineNanos >= 0)
+                    && due.add(() -> each.task.accept(reached ? null : behind()));
+        });
+        due.forEach(LogFollower::guard);
+    }
+
+    /** The feeds of a parent reach a child's revisions only at the split, and those of a child are beyond them. */
+    private boolean hasReached(ShardLogs.Confirmed confirmed, List<KeyRange> keys) {
+        for (KeyRange range : keys) {
+            if (range.overlaps(confirmed.shard().range())) {
+                List<ShardFeed> own = feeds.overlapping(confirmed.shard().clip(range));
+                if (own.isEmpty() || own.stream().anyMatch(feed -> feed.position() < confirmed.revision())) {
+                    return false;
+                }
+            }
+        }
+        return true;
+    }
+
+    private static ServiceException behind() {
+        return new ServiceException(
+                ServiceException.Kind.NO_LEADER,
+                "this node is behind the log of a shard. Try again, or use another node");
+    }
+
     private void awaitWork(boolean busy) {
-        Changes reader = changes;
         try {
-            if (reader == null || busy) {
-                thread.await(busy ? PAUSE_NANOS : LONGEST_WAIT.toNanos());
-            } else if (tasks.isEmpty() && !thread.isStopping() && !reader.await(LONGEST_WAIT) && tasks.isEmpty()) {
-                reader.pause(); // Frees the buffer of the last write, which may be large.
+            feeds.fetch(busy ? ShardFeed::isRemote : feed -> true);
+            if (busy) {
+                thread.await(PAUSE_NANOS);
+            } else if (!feeds.needsAwait()) {
+                feeds.pause();
+                thread.await(LONGEST_WAIT.toNanos());
+            } else if (tasks.isEmpty() && !thread.isStopping() && !feeds.await(LONGEST_WAIT) && tasks.isEmpty()) {
+                feeds.pause(); // Frees the buffer of the last write, which may be large.
             }
         } catch (InterruptedException | RuntimeException e) {
-            failed(e);
+            feeds.all().forEach(feed -> failed(feed, e));
         }
     }
 
-    private void failed(Throwable cause) {
-        if (!failing && cause instanceof StoreException) { // Such as a store that another one replaces.
+    private void failed(ShardFeed feed, Throwable cause) {
+        boolean isKnown = cause instanceof StoreException || cause instanceof ServiceException;
+        if (!failing && isKnown) { // Such as a store that another one replaces.
             logger.info("Blocked clients and subscribers cannot follow the log for now: {}", cause.getMessage());
         } else if (!failing) {
             logger.error("Blocked clients and subscribers cannot follow the log after an unexpected error", cause);
         }
         failing = true;
-        stopReading();
-        guard(listener::skipped);
+        isReviewed = false;
+        feed.close();
+        guard(() -> listener.skipped(feed.keys()));
     }
 
-    private void stopReading() {
-        if (changes != null) {
-            changes.close();
-        }
-        changes = null;
-        store = null;
-    }
-
-    /** Asks for a leader once a second. Otherwise a node that is cut off would look like one without writes. */
-    private void askLeader(long now) {
-        if (asking || !listener.hasClients() || (askedNanos != 0 && now - askedNanos < SECOND_NANOS)) {
+    /** Asks for the leaders once a second. Otherwise a node that is cut off would look like one without writes. */
+    private void askLeaders(long now) {
+        if (!listener.hasClients() || (askedNanos != 0 && now - askedNanos < SECOND_NANOS)) {
             return;
         }
         askedNanos = now;
-        asking = true;
-        whenCurrent(SECOND_NANOS, failure -> {
-            asking = false;
-            long since = silentSinceNanos == null ? now : silentSinceNanos;
-            silentSinceNanos = failure == null ? null : since;
-            if (failure != null && served.nanos() - since >= SILENCE_NANOS_MAX) {
-                listener.cutOff(new ServiceException(
-                        ServiceException.Kind.NO_LEADER,
-                        "this node has had no leader for 10 s, or is that far behind it. Connect to another node"));
+        List<KeyRange> followed =
+                logs.isSharded() ? feeds.all().stream().map(ShardFeed::keys).toList() : List.of(KeyRange.all());
+        contacts.keySet().retainAll(followed);
+        followed.forEach(keys -> ask(keys, contacts.computeIfAbsent(keys, absent -> new Contact()), now));
+    }
+
+    private void ask(KeyRange keys, Contact contact, long now) {
+        if (contact.asking) {
+            return;
+        }
+        contact.asking = true;
+        Consumer<@Nullable ServiceException> answered = failure -> {
+            contact.asking = false;
+            long since = contact.silentSinceNanos == null ? now : contact.silentSinceNanos;
+            contact.silentSinceNanos = failure == null ? null : since;
+            if (failure != null && logs.nanos() - since >= SILENCE_NANOS_MAX) {
+                listener.cutOff(
+                        keys,
+                        new ServiceException(
+                                ServiceException.Kind.NO_LEADER,
+                                "this node has had no leader for 10 s, or is that far behind it. Connect to another"
+                                        + " node"));
             }
-        });
+        };
+        if (logs.isSharded()) { // Unlike a client's question, this one must not make the feed wanted.
+            logs.confirm(
+                    List.of(keys), now + SECOND_NANOS, (shards, failure) -> execute(() -> answered.accept(failure)));
+        } else {
+            whenCurrent(() -> List.of(keys), SECOND_NANOS, answered);
+        }
     }
 
     private static void guard(Runnable task) {

@@ -1,13 +1,19 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.users.User;
+import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
+import dev.varve.storage.KeyRange;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +24,9 @@ final class Topics {
 
     /** The beginning of the channels and patterns that get keyspace notifications. */
     static final String NOTIFIED = "__key";
+
+    /** The beginning of a channel whose notifications are about one key. */
+    private static final Pattern KEYSPACE = Pattern.compile("__keyspace@(0|[1-9][0-9]?)__:(.*)", Pattern.DOTALL);
 
     /** A channel or a pattern. */
     static final class Topic {
@@ -51,6 +60,24 @@ final class Topics {
             return name.startsWith(NOTIFIED);
         }
 
+        /** Returns the channels that this can match, and the keys of which it can get notifications. */
+        List<KeyRange> keys() {
+            byte[] start = pattern == null ? bytes : pattern.prefix();
+            if (!isNotified() || kind == SubscriptionKind.SHARD_CHANNEL) {
+                return List.of(from(start));
+            }
+            Matcher parts = KEYSPACE.matcher(Names.of(start));
+            if (!parts.matches() || Integer.parseInt(parts.group(1)) >= Database.COUNT) {
+                return List.of(KeyRange.all());
+            }
+            Database database = Database.of(Integer.parseInt(parts.group(1)));
+            return List.of(from(start), from(database.key(Names.bytes(parts.group(2)))));
+        }
+
+        private KeyRange from(byte[] start) {
+            return pattern == null ? KeyRange.closed(start, start) : KeyRange.prefix(start);
+        }
+
         /** Matches a channel with this pattern. The time is at most the weight times the length of the channel. */
         boolean matches(byte[] channel) {
             return Objects.requireNonNull(pattern).matches(channel);
@@ -74,6 +101,13 @@ final class Topics {
 
     private Map<String, Topic> of(SubscriptionKind kind) {
         return Objects.requireNonNull(byKind.get(kind));
+    }
+
+    /** Returns the {@link Topic#keys} of all topics. */
+    Stream<KeyRange> keys() {
+        return byKind.values().stream()
+                .flatMap(topics -> topics.values().stream())
+                .flatMap(topic -> topic.keys().stream());
     }
 
     Collection<Topic> all(SubscriptionKind kind) {

@@ -1,14 +1,14 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Demand;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.ShardFeed;
+import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -23,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +38,9 @@ import org.slf4j.LoggerFactory;
  * <p>No wake-up is lost, because a line is served after each event that can make a waiter ready: a waiter joins or
  * leaves, a claim ends, or the log changes the key. Serving reads the store, which is never behind the log that was
  * followed. No waiter spins, because after a try it ignores the key until the log changes that key.
+ *
+ * <p>A {@linkplain KeyLooks look} at another node's replica ends in a later round. It counts only for the changes that
+ * the line had when it began.
  */
 public final class Waiters implements AutoCloseable {
 
@@ -52,7 +57,14 @@ public final class Waiters implements AutoCloseable {
     /** Each deleted range is compared with all lines, so a round does that only so often. */
     private static final int RANGES_MAX = 4;
 
-    private final LocalKeys keys;
+    /** The pause before a look is repeated that no replica has answered. */
+    private static final long RETRY_MILLIS = 20;
+
+    /** One look asks about the streams of waits up to this size. */
+    private static final int LOOK_BYTES_MAX = 256 << 10;
+
+    private final ShardLogs logs;
+    private final KeyLooks looks;
     private final WaitingMemory memory;
     private final LogFollower follower;
     private final AtomicInteger blocked = new AtomicInteger();
@@ -74,13 +86,23 @@ public final class Waiters implements AutoCloseable {
         final byte[] key;
 
         /** The waits, oldest first, each with the {@link #version} that it has already tried or found not ready. */
-        final Map<Wait, Long> waits = new LinkedHashMap<>();
+        final SequencedMap<Wait, Long> waits = new LinkedHashMap<>();
 
         /** Counts the changes of the key in the log. */
         long version = 1;
 
         int claims;
         int streamWaits;
+
+        /** What the last look has found. */
+        @Nullable
+        KeyType type;
+
+        long elements;
+        boolean looking;
+
+        /** Whether the line became due during that look. */
+        boolean isDueAgain;
 
         Line(String name) {
             this.name = name;
@@ -105,7 +127,11 @@ public final class Waiters implements AutoCloseable {
         private boolean asleep = true;
         private boolean begun;
         private boolean expired;
+        private boolean looking;
         private @Nullable Line claim;
+
+        /** Until when the first look, or the one for the timeout, is repeated. */
+        private long lookUntilNanos;
 
         private Wait(Tenant tenant, Demand demand, Waiter waiter, long bytes) {
             this.tenant = tenant;
@@ -114,9 +140,13 @@ public final class Waiters implements AutoCloseable {
             this.bytes = bytes;
         }
 
+        private List<KeyRange> keys() {
+            return demand.keys().stream().map(key -> KeyRange.closed(key, key)).toList();
+        }
+
         /** Goes on waiting in the old place, because a try has found nothing. */
         public void foundNothing() {
-            follower.whenCurrent(CONFIRMATION_NANOS, failure -> {
+            follower.whenCurrent(this::keys, CONFIRMATION_NANOS, failure -> {
                 asleep = !places.isEmpty();
                 release(this);
                 if (failure == null) {
@@ -131,6 +161,7 @@ public final class Waiters implements AutoCloseable {
         public void expire() {
             follower.execute(() -> {
                 expired = true;
+                lookUntilNanos = logs.nanos() + CONFIRMATION_NANOS;
                 confirm(this);
             });
         }
@@ -154,10 +185,11 @@ public final class Waiters implements AutoCloseable {
         }
     }
 
-    public Waiters(ServedStore served, LocalKeys keys, WaitingMemory memory) {
-        this.keys = keys;
+    public Waiters(ShardLogs logs, LocalKeys keys, WaitingMemory memory) {
+        this.logs = logs;
         this.memory = memory;
-        this.follower = new LogFollower("varve-blocked", served, new Changed());
+        this.follower = new LogFollower("varve-blocked", logs, Interest.Kind.KEYS, new Changed());
+        this.looks = new KeyLooks(logs, keys, follower::execute);
     }
 
     /**
@@ -190,6 +222,10 @@ public final class Waiters implements AutoCloseable {
                 due.add(line);
             }
         }
+        if (logs.isSharded()) {
+            wait.keys().forEach(follower::follow);
+        }
+        wait.lookUntilNanos = logs.nanos() + LogFollower.SILENCE_NANOS_MAX;
         afterServing.add(() -> confirm(wait));
     }
 
@@ -206,7 +242,9 @@ public final class Waiters implements AutoCloseable {
         wait.places.clear();
         if (wait.claim != null && !wait.claim.waits.isEmpty()) {
             // Until this node has applied the pop, the others would try for an element that is gone.
-            follower.whenCurrent(CONFIRMATION_NANOS, failure -> release(wait));
+            byte[] key = wait.claim.key;
+            follower.whenCurrent(
+                    () -> List.of(KeyRange.closed(key, key)), CONFIRMATION_NANOS, failure -> release(wait));
         }
     }
 
@@ -221,26 +259,100 @@ public final class Waiters implements AutoCloseable {
 
     // ---- Serving ----
 
-    private void serve(Line line, KeyView view) {
-        KeyType type = view.type(line.key);
-        long free = Demand.elements(view, line.key) - line.claims;
+    /** Returns where a key must be read so that no followed write is missing; null if its feed has not begun. */
+    private KeyLooks.@Nullable Place placeOf(byte[] key) {
+        if (!logs.isSharded()) {
+            return KeyLooks.Place.ROOT;
+        }
+        ShardFeed feed = follower.feeds().with(key);
+        return feed == null || feed.position() == ShardFeed.NOW
+                ? null
+                : new KeyLooks.Place(feed.shard(), feed.keys(), feed.position());
+    }
+
+    private void serve(Line line) {
+        KeyLooks.Place place = line.waits.isEmpty() ? null : placeOf(line.key);
+        line.isDueAgain = line.looking;
+        if (place == null || line.looking) { // All lines of a feed are served when it begins.
+            return;
+        }
+        List<Wait> readers = line.streamWaits == 0 ? List.of() : readers(line, place);
+        List<Demand> demands = readers.isEmpty()
+                ? List.of()
+                : readers.stream().map(wait -> wait.demand.within(place.keys())).toList();
+        long version = line.version;
+        line.looking = true;
+        looks.atKey(place, line.waits.firstEntry().getKey().tenant, line.key, demands, (sight, failure) -> {
+            line.looking = false;
+            for (int i = 0; i < readers.size(); i++) {
+                served(readers.get(i), sight, i);
+            }
+            if (sight != null) {
+                serve(line, sight, version);
+            } else if (failure == null) {
+                logs.later(() -> follower.execute(() -> due.add(line)), RETRY_MILLIS);
+            } else if (failure.kind() != ServiceException.Kind.STOPPING) {
+                // All lines are served again when the follower has the store that replaces a closed one.
+                failAll(line, failure);
+            }
+            if (line.isDueAgain) {
+                follower.execute(() -> due.add(line));
+            }
+        });
+    }
+
+    /** Returns the waits for streams that have not seen the last change of a line, and notes that they see it. */
+    private List<Wait> readers(Line line, KeyLooks.Place place) {
+        List<Wait> readers = new ArrayList<>();
+        long bytes = 0;
+        for (Map.Entry<Wait, Long> each : line.waits.entrySet()) {
+            Wait wait = each.getKey();
+            if (wait.demand.type() != KeyType.STREAM
+                    || !wait.asleep
+                    || !wait.begun
+                    || each.getValue() == line.version) {
+                continue;
+            } else if (bytes > LOOK_BYTES_MAX && logs.isSharded()) {
+                line.isDueAgain = true;
+                break;
+            }
+            readers.add(wait);
+            bytes += wait.demand.memoryBytes();
+            noteSeen(wait, place.keys());
+        }
+        return readers;
+    }
+
+    private static void noteSeen(Wait wait, KeyRange keys) {
+        for (Line line : wait.places) {
+            if (keys.contains(line.key)) {
+                line.waits.put(wait, line.version);
+            }
+        }
+    }
+
+    /** Ends the look of a wait for streams. A try that has begun meanwhile may be older than the entries. */
+    private void served(Wait wait, KeyLooks.@Nullable Sight sight, int index) {
+        if (sight != null && sight.isReady(index) && wait.asleep) {
+            wake(wait);
+        } else if (sight == null || sight.isReady(index)) {
+            wait.places.forEach(line -> line.waits.put(wait, 0L));
+        }
+    }
+
+    private void serve(Line line, KeyLooks.Sight sight, long version) {
+        line.type = sight.type();
+        line.elements = sight.elements();
+        long free = line.elements - line.claims;
         for (Map.Entry<Wait, Long> place : line.waits.entrySet()) {
             Wait wait = place.getKey();
-            if (free <= 0 && line.streamWaits == 0) {
+            if (free <= 0) {
                 break;
-            } else if (!wait.asleep || place.getValue() == line.version) {
-                continue;
-            }
-            if (wait.demand.type() == KeyType.STREAM) {
-                if (wait.demand.hasEntries(view)) {
-                    wake(wait);
-                }
-                wait.places.forEach(each -> each.waits.put(wait, each.version));
-            } else if (wait.demand.type() == type && free > 0) {
+            } else if (wait.asleep && place.getValue() < version && wait.demand.type() == line.type) {
                 free--;
                 line.claims++;
                 wait.claim = line;
-                place.setValue(line.version);
+                place.setValue(version);
                 wake(wait);
             }
         }
@@ -251,7 +363,7 @@ public final class Waiters implements AutoCloseable {
         if (!wait.asleep || (wait.begun && !wait.expired)) {
             return;
         }
-        follower.whenCurrent(wait.expired ? CONFIRMATION_NANOS : LogFollower.SILENCE_NANOS_MAX, failure -> {
+        follower.whenCurrent(wait::keys, wait.expired ? CONFIRMATION_NANOS : LogFollower.SILENCE_NANOS_MAX, failure -> {
             if (failure == null) {
                 afterServing.add(() -> settle(wait));
             } else {
@@ -264,29 +376,85 @@ public final class Waiters implements AutoCloseable {
     private void settle(Wait wait) {
         if (!wait.asleep) {
             return;
+        } else if (wait.looking) {
+            afterServing.add(() -> settle(wait));
+        } else if (!wait.begun) {
+            look(wait, () -> settle(wait));
+        } else if (!wait.expired) {
+            wait.count();
+        } else if (wait.places.stream().anyMatch(line -> isContested(line, wait))) {
+            afterServing.add(() -> settle(wait)); // The older tries may fail, and leave their elements.
+        } else if (logs.isSharded()) { // A line's look may be under way, and waits for no prepared write.
+            look(wait, () -> timeOut(wait));
+        } else {
+            timeOut(wait);
         }
-        try {
-            boolean first = !wait.begun;
-            wait.begun = true;
-            if (first && keys.look(wait.demand::begin)) {
-                wake(wait);
-            } else if (!wait.expired) {
-                wait.count();
-            } else if (wait.places.stream().anyMatch(line -> isContested(line, wait))) {
-                afterServing.add(() -> settle(wait)); // The older tries may fail, and leave their elements.
-            } else {
-                wait.asleep = false;
-                tell(wait.waiter.thread(), wait.waiter::timedOut);
+    }
+
+    private static void timeOut(Wait wait) {
+        wait.asleep = false;
+        tell(wait.waiter.thread(), wait.waiter::timedOut);
+    }
+
+    /** Looks at all keys of a wait, and wakes it if it must be tried. */
+    private void look(Wait wait, Runnable otherwise) {
+        Set<KeyLooks.Place> places = new LinkedHashSet<>(2);
+        for (Line line : wait.places) {
+            KeyLooks.Place place = placeOf(line.key);
+            if (place == null) {
+                lookAgain(wait);
+                return;
             }
-        } catch (RuntimeException e) {
-            fail(wait, ServiceException.ofRead(e));
+            places.add(place);
+        }
+        if (!wait.begun && wait.demand.type() == KeyType.STREAM) {
+            noteSeen(wait, KeyRange.all());
+        }
+        wait.looking = true;
+        looks.atDemand(places, wait.tenant, wait.demand, !wait.begun, (sight, failure) -> {
+            wait.looking = false;
+            wait.begun |= sight != null;
+            if (failure != null) {
+                fail(wait, failure);
+            } else if (sight == null) {
+                lookAgain(wait);
+            } else if (wait.asleep && sight.isReady(0)) {
+                wake(wait);
+            } else if (wait.asleep) {
+                serveChanged(wait);
+                otherwise.run();
+            }
+        });
+    }
+
+    /** Serves the streams that have changed during the first look of a wait. */
+    private void serveChanged(Wait wait) {
+        for (Line line : wait.places) {
+            if (wait.demand.type() == KeyType.STREAM && line.waits.getOrDefault(wait, 0L) != line.version) {
+                follower.execute(() -> due.add(line));
+            }
+        }
+    }
+
+    private void lookAgain(Wait wait) {
+        if (logs.nanos() - wait.lookUntilNanos < 0) {
+            logs.later(() -> follower.execute(() -> afterServing.add(() -> settle(wait))), RETRY_MILLIS);
+        } else {
+            fail(
+                    wait,
+                    new ServiceException(
+                            ServiceException.Kind.NO_LEADER,
+                            "no replica can tell in time whether the keys are empty. Send the command again"));
         }
     }
 
     /** Returns whether a key has elements for a wait, but older waits claim them. */
-    private boolean isContested(Line line, Wait wait) {
-        return line.claims > 0
-                && keys.look(view -> view.type(line.key) == wait.demand.type() && Demand.elements(view, line.key) > 0);
+    private static boolean isContested(Line line, Wait wait) {
+        return line.claims > 0 && line.type == wait.demand.type() && line.elements > 0;
+    }
+
+    private static void failAll(Line line, ServiceException failure) {
+        line.waits.keySet().forEach(wait -> fail(wait, failure));
     }
 
     private void wake(Wait wait) {
@@ -362,8 +530,13 @@ public final class Waiters implements AutoCloseable {
         public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
 
         @Override
-        public void skipped() {
-            changedAll(line -> true);
+        public Stream<KeyRange> keys() {
+            return lines.values().stream().map(line -> KeyRange.closed(line.key, line.key));
+        }
+
+        @Override
+        public void skipped(KeyRange keys) {
+            changedAll(line -> keys.contains(line.key));
         }
 
         private void changed(byte[] key) {
@@ -388,18 +561,14 @@ public final class Waiters implements AutoCloseable {
         }
 
         @Override
-        public void cutOff(ServiceException failure) {
-            lines.values().forEach(line -> failAll(line, failure));
-        }
-
-        private static void failAll(Line line, ServiceException failure) {
-            line.waits.keySet().forEach(wait -> fail(wait, failure));
+        public void cutOff(KeyRange keys, ServiceException failure) {
+            lines.values().stream().filter(line -> keys.contains(line.key)).forEach(line -> failAll(line, failure));
         }
 
         @Override
         public void roundEnded() {
             ranges = 0;
-            due.forEach(this::serveOrFail);
+            due.forEach(Waiters.this::serve);
             due.clear();
             List<Runnable> steps = List.copyOf(afterServing); // A step may add itself for the next round.
             afterServing.clear();
@@ -407,22 +576,6 @@ public final class Waiters implements AutoCloseable {
             if (!woken.isEmpty()) {
                 attempt(woken, 0);
                 woken = new ArrayList<>();
-            }
-        }
-
-        private void serveOrFail(Line line) {
-            try {
-                if (!line.waits.isEmpty()) {
-                    keys.look(view -> {
-                        serve(line, view);
-                        return true;
-                    });
-                }
-            } catch (RuntimeException e) {
-                // All lines are served again when the follower has the store that replaces a closed one.
-                if (!(e instanceof StoreException known && known.kind() == StoreException.Kind.CLOSED)) {
-                    failAll(line, ServiceException.ofRead(e));
-                }
             }
         }
     }

@@ -1,9 +1,15 @@
 package dev.varve.service.watch;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.ShardLogs;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -14,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * off would look like those of keys that nobody changes.
  *
  * <p>The check is that of a linearizable read: a leader with a majority names its last commit, and this node has
- * applied it. All watches of the node share these rounds, and there are none while no watch is open.
+ * applied it. All watches of the node share these rounds, and there are none while no watch is open. With
+ * shards, each has its own rounds, and a watch needs those of its keys.
  *
  * <p>Thread-safe. Times are those of the server's ticker.
  */
@@ -24,21 +31,53 @@ final class LeaderContact {
     private static final long SILENCE_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
 
     /** How long a new watch waits for a leader. The client can then try another node. */
-    private static final long OPEN_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
+    static final long OPEN_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
     private static final long ROUND_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long NEVER = Long.MIN_VALUE;
 
+    private final ShardLogs logs;
     private final ServedStore served;
+    private final Rounds ofRoot = new Rounds(NEVER);
+    private final Map<Integer, Rounds> ofShards = new ConcurrentHashMap<>();
 
-    /** When the last round began. */
-    private final AtomicLong askedNanos = new AtomicLong(NEVER);
+    /** The rounds of one group. */
+    private static final class Rounds {
 
-    /** When the newest successful round began. */
-    private final AtomicLong confirmedNanos = new AtomicLong(NEVER);
+        /** When the last round began. */
+        final AtomicLong askedNanos = new AtomicLong(NEVER);
 
-    LeaderContact(ServedStore served) {
-        this.served = served;
+        /** When the newest successful round began. */
+        final AtomicLong confirmedNanos;
+
+        Rounds(long confirmedNanos) {
+            this.confirmedNanos = new AtomicLong(confirmedNanos);
+        }
+
+        /** Returns whether the caller must begin a round. */
+        boolean isDue(long nowNanos) {
+            long asked = askedNanos.get();
+            return isOlder(asked, nowNanos, ROUND_INTERVAL_NANOS) && askedNanos.compareAndSet(asked, nowNanos);
+        }
+
+        void ended(long beganNanos, @Nullable RuntimeException failure) {
+            if (failure == null) {
+                confirmedNanos.updateAndGet(last -> isOlder(last, beganNanos, 0) ? beganNanos : last);
+            }
+        }
+
+        void requireRecent(long openedNanos, long nowNanos) {
+            if (isOlder(openedNanos, nowNanos, SILENCE_NANOS_MAX)
+                    && isOlder(confirmedNanos.get(), nowNanos, SILENCE_NANOS_MAX)) {
+                throw new ServiceException(
+                        ServiceException.Kind.NO_LEADER, "no leader confirms that this node has the newest writes");
+            }
+        }
+    }
+
+    LeaderContact(ShardLogs logs) {
+        this.logs = logs;
+        this.served = logs.served();
     }
 
     /** Returns whether there are other nodes whose writes this one can miss. */
@@ -62,22 +101,25 @@ final class LeaderContact {
      * @param openedNanos when the watch began
      * @throws ServiceException of kind {@code NO_LEADER} if no round has succeeded for too long
      */
-    void check(long openedNanos, long nowNanos) {
-        if (!isNeeded()) {
-            return;
-        }
-        long asked = askedNanos.get();
-        if (isOlder(asked, nowNanos, ROUND_INTERVAL_NANOS) && askedNanos.compareAndSet(asked, nowNanos)) {
-            served.replica().awaitCurrent(Consistency.LINEARIZABLE, nowNanos + SILENCE_NANOS_MAX, failure -> {
-                if (failure == null) {
-                    confirmedNanos.updateAndGet(last -> isOlder(last, nowNanos, 0) ? nowNanos : last);
+    void check(KeyRange keys, long openedNanos, long nowNanos) {
+        long deadlineNanos = nowNanos + SILENCE_NANOS_MAX;
+        if (logs.isSharded()) {
+            for (Descriptor shard : logs.shardsIn(keys)) {
+                // A watch that is older than a shard gives it the full time.
+                Rounds rounds = ofShards.computeIfAbsent(shard.id(), id -> new Rounds(nowNanos));
+                if (rounds.isDue(nowNanos)) {
+                    logs.confirm(
+                            List.of(shard.range()), deadlineNanos, (found, failure) -> rounds.ended(nowNanos, failure));
                 }
-            });
-        }
-        if (isOlder(openedNanos, nowNanos, SILENCE_NANOS_MAX)
-                && isOlder(confirmedNanos.get(), nowNanos, SILENCE_NANOS_MAX)) {
-            throw new ServiceException(
-                    ServiceException.Kind.NO_LEADER, "no leader confirms that this node has the newest writes");
+                rounds.requireRecent(openedNanos, nowNanos);
+            }
+        } else if (isNeeded()) {
+            if (ofRoot.isDue(nowNanos)) {
+                served.replica()
+                        .awaitCurrent(
+                                Consistency.LINEARIZABLE, deadlineNanos, failure -> ofRoot.ended(nowNanos, failure));
+            }
+            ofRoot.requireRecent(openedNanos, nowNanos);
         }
     }
 

@@ -5,11 +5,11 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ServiceException;
-import dev.varve.storage.Changes;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,12 +21,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread safety: all methods are for the thread of the {@link Watcher}, except {@link #next} and
  * {@link #bytesAhead}. These may wait for the disk, and run on another thread while the first one calls neither
- * {@link #join} nor {@link #close}.
+ * {@link #join}, {@link #waits} nor {@link #close}.
  */
 public final class Watch {
-
-    /** How many writes one call passes over at most, so that watches of rare changes share the threads fairly. */
-    private static final int WRITES_MAX = 4096;
 
     private final Watches all;
     private final Watcher watcher;
@@ -46,13 +43,25 @@ public final class Watch {
     /** While this watch joins the others, it must read up to this revision by itself. */
     private long readUntil;
 
+    /** Counts the attempts to join, so that a late answer to an earlier one is ignored. */
+    private long ticket;
+
+    /** Whether it must read to the end of the logs before it joins. */
+    private volatile boolean readsFirst;
+
+    /** It must pass this revision before it joins, or it would fall behind again for the same write. */
+    private long behindUntil;
+
+    /** Whether the front end waits for a call of {@link Watcher#behind}. */
+    private boolean waiting;
+
     /** The writes that it got meanwhile. */
     private final List<WatchedWrite> early = new ArrayList<>(0);
 
     private long earlyBytes;
 
     /** Reads the log while this watch is behind. */
-    private @Nullable Changes changes;
+    private @Nullable Backlog backlog;
 
     private enum State {
         /** It reads the log by itself. */
@@ -63,7 +72,7 @@ public final class Watch {
         CLOSED
     }
 
-    Watch(Watches all, Watcher watcher, Caller caller, byte[] prefix, long position) {
+    Watch(Watches all, Watcher watcher, Caller caller, byte[] prefix, long position, boolean readsFirst) {
         this.all = all;
         this.watcher = watcher;
         this.caller = caller;
@@ -71,6 +80,7 @@ public final class Watch {
         this.prefix = prefix;
         this.keys = KeyRange.prefix(prefix);
         this.position = position;
+        this.readsFirst = readsFirst;
         this.openedNanos = watcher.nowNanos();
     }
 
@@ -100,21 +110,17 @@ public final class Watch {
     /**
      * The next write; null if there is none yet, or if many others were passed over. Everything before it, or up to
      * now, then counts as reported. After a write that {@linkplain WatchedWrite#continues continues}, this returns its
-     * next changes, which may be none.
+     * next changes, which may be none, or null if they are not at hand yet.
      *
      * @throws ServiceException of kind {@code COMPACTED} if the log no longer has it, or as {@link #checkRights} does
      */
     public @Nullable WatchedWrite next() {
         try {
-            Changes reader = reader();
-            WatchedWrite found = null;
-            boolean begun = reader.isWithinWrite();
-            while (found == null && reader.nextRecord(WRITES_MAX)) {
-                WatchedWrite read = WatchedWrite.ofRecord(reader, keys);
-                found = begun || read.size() > 0 ? read : null;
-            }
+            Backlog reader = reader();
+            WatchedWrite found = reader.next();
             checkRights();
             position = reader.position();
+            readsFirst = !reader.hasCaughtUp();
             return found;
         } catch (StoreException e) {
             throw all.failure(e, position);
@@ -130,34 +136,66 @@ public final class Watch {
         }
     }
 
-    private Changes reader() {
-        Changes reader = changes;
+    private Backlog reader() {
+        Backlog reader = backlog;
         if (reader == null) {
-            reader = all.store().changes(position, keys::contains);
-            changes = reader;
+            reader = all.backlog(this, this::wakeSoon);
+            backlog = reader;
         }
         return reader;
     }
 
     /** Releases the memory for reading while the client takes what was read. */
     public void pause() {
-        if (changes != null) {
-            changes.pause();
+        if (backlog != null) {
+            backlog.pause();
+        }
+    }
+
+    /**
+     * Returns whether {@link #next} would find nothing now, because the watch needs another node, or a shard must
+     * settle a write. {@link Watcher#behind} is then called when it may go on. Without shards this is never so.
+     */
+    public boolean waits() {
+        waiting = waiting
+                || isAdmitting()
+                || (backlog != null && backlog.fetch(state == State.JOINING ? readUntil : behindUntil));
+        return waiting;
+    }
+
+    private boolean isAdmitting() {
+        return state == State.JOINING && readUntil == WatchFeeder.LATER;
+    }
+
+    private void wakeSoon() {
+        try {
+            watcher.thread().execute(this::wake);
+        } catch (RejectedExecutionException e) {
+            // The server has closed the connections.
+        }
+    }
+
+    private void wake() {
+        if (waiting && state != State.CLOSED) {
+            waiting = false;
+            watcher.behind();
         }
     }
 
     /**
      * Tries to keep up from now on. Called when {@link #next} has found no more.
      *
-     * @return false if the watch must read some more before, and call this again
+     * @return false if the watch must read some more before, or {@linkplain #waits wait}, and call this again
      */
     public boolean join() {
-        if (state == State.BEHIND) {
-            readUntil = all.join(this);
+        if (state == State.BEHIND && !readsFirst && position >= behindUntil) {
+            readUntil = all.join(this, ++ticket);
             state = readUntil < 0 ? State.BEHIND : State.JOINING;
         }
         if (state == State.JOINING && position >= readUntil) {
             state = State.KEEPS_UP;
+            waiting = false;
+            readsFirst = false;
             stopReading();
             List<WatchedWrite> taken = List.copyOf(early);
             forgetEarly();
@@ -166,15 +204,23 @@ public final class Watch {
         return state == State.KEEPS_UP;
     }
 
+    /** Tells a watch whose attempt to join was answered with {@link WatchFeeder#LATER} up to where it must read. */
+    void admitted(long attempt, long revision) {
+        if (isAdmitting() && attempt == ticket) {
+            readUntil = revision;
+            wake();
+        }
+    }
+
     private void forgetEarly() {
         early.clear();
         earlyBytes = 0;
     }
 
     private void stopReading() {
-        if (changes != null) {
-            changes.close();
-            changes = null;
+        if (backlog != null) {
+            backlog.close();
+            backlog = null;
         }
     }
 
@@ -186,7 +232,7 @@ public final class Watch {
      * @return true if the front end has taken it
      */
     boolean deliver(WatchedWrite write) {
-        if (state == State.JOINING) {
+        if (state == State.JOINING && !isAdmitting()) { // Any write before the answer is for an earlier attempt.
             early.add(write);
             earlyBytes += write.bytes();
             if (earlyBytes > WatchedWrite.BYTES_MAX) {
@@ -197,7 +243,7 @@ public final class Watch {
                 position = write.revision();
                 return true;
             }
-            fallBehind();
+            fallBehind(write.revision());
         }
         return false;
     }
@@ -210,21 +256,33 @@ public final class Watch {
         }
     }
 
-    /** Makes the watch read the log by itself. */
-    void fallBehind() {
+    /**
+     * Makes the watch read the log by itself.
+     *
+     * @param revision that of the write which it has not got; 0 if the log cannot be read for the others
+     */
+    void fallBehind(long revision) {
         boolean kept = state == State.KEEPS_UP;
         leave();
+        behindUntil = Math.max(behindUntil, revision);
+        if (revision == 0) {
+            readsFirst = true;
+        }
         if (kept) {
             watcher.behind();
+        } else {
+            wake();
         }
     }
 
     /** Asks for a call of {@link Watcher#progress}, which follows all writes that were given out before. */
     public void askProgress() {
-        long delivered = all.delivered();
+        long delivered = all.delivered(keys);
         watcher.thread().execute(() -> {
             if (state == State.KEEPS_UP && isAllowed()) {
                 position = Math.max(position, delivered);
+                watcher.progress();
+            } else if (waiting && (backlog == null || !backlog.isWithinWrite()) && isAllowed()) {
                 watcher.progress();
             }
         });
@@ -260,7 +318,7 @@ public final class Watch {
      * @throws ServiceException of kind {@code NO_LEADER} if no leader has confirmed that for some seconds
      */
     public void checkLeader(long nowNanos) {
-        all.leader().check(openedNanos, nowNanos);
+        all.leader().check(keys, openedNanos, nowNanos);
     }
 
     /** Ends the watch. */

@@ -2,6 +2,7 @@ package dev.varve.service.watch;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Change;
+import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,6 +15,8 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The watches that keep up, by their prefixes. Finding those of a key takes a search for each prefix of the key that is
@@ -35,6 +38,9 @@ final class WatchGroups {
         private final KeyRange keys;
         private final Set<Watch> watches = ConcurrentHashMap.newKeySet(1);
 
+        /** With shards, the group gets the writes that have a higher commit revision. For the feeder's thread. */
+        long from;
+
         private Group(KeyRange keys) {
             this.keys = keys;
         }
@@ -43,17 +49,29 @@ final class WatchGroups {
             return keys;
         }
 
-        Iterable<Watch> watches() {
+        Set<Watch> watches() {
             return watches;
         }
     }
 
-    void add(Watch watch) {
+    /** Returns the group of a prefix, or null. */
+    @Nullable
+    Group of(byte[] prefix) {
+        return groups.get(prefix);
+    }
+
+    /** Returns the keys of all groups. */
+    Stream<KeyRange> keys() {
+        return groups.values().stream().map(Group::keys);
+    }
+
+    Group add(Watch watch) {
         Group group = groups.computeIfAbsent(watch.prefix(), prefix -> new Group(watch.keys()));
         if (group.watches.add(watch)) {
             count.incrementAndGet();
             tenants.merge(watch.tenant(), 1, Integer::sum);
         }
+        return group;
     }
 
     void remove(Watch watch) {
@@ -90,7 +108,7 @@ final class WatchGroups {
     }
 
     /** Finds the groups that some changes concern, each once. */
-    void forEach(List<Change> changes, Consumer<Group> found) {
+    void forEach(List<Event> changes, Consumer<Group> found) {
         if (changes.size() == 1) {
             forEachOf(changes.getFirst(), found);
             return;
@@ -98,6 +116,14 @@ final class WatchGroups {
         Set<Group> all = new LinkedHashSet<>();
         changes.forEach(change -> forEachOf(change, all::add));
         all.forEach(found);
+    }
+
+    private void forEachOf(Event event, Consumer<Group> found) {
+        switch (event) {
+            case Event.Plain plain -> forEachOf(plain.change(), found);
+            case Event.Head head -> forEachOf(head.key(), found);
+            case Event.Message _ -> {}
+        }
     }
 
     private void forEachOf(Change change, Consumer<Group> found) {

@@ -2,7 +2,6 @@ package dev.varve.service.watch;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.storage.Change;
-import dev.varve.storage.Changes;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
@@ -31,7 +30,7 @@ public final class WatchedWrite {
 
     private volatile byte @Nullable [] encodedWithTypes;
 
-    private WatchedWrite(long revision, List<Event> events, boolean continues) {
+    WatchedWrite(long revision, List<Event> events, boolean continues) {
         this.continues = continues;
         this.revision = revision;
         this.events = events;
@@ -43,13 +42,8 @@ public final class WatchedWrite {
         return found.isEmpty() ? null : new WatchedWrite(revision, found, false);
     }
 
-    /** What the current record of a reader has for a prefix, which may be nothing. */
-    static WatchedWrite ofRecord(Changes reader, KeyRange keys) {
-        boolean continues = reader.isWithinWrite();
-        return new WatchedWrite(reader.position() + (continues ? 1 : 0), within(reader.events(), keys), continues);
-    }
-
-    private static List<Event> within(List<Event> events, KeyRange keys) {
+    /** The changes that concern a range of keys. */
+    static List<Event> within(List<Event> events, KeyRange keys) {
         List<Event> found = new ArrayList<>(events.size());
         for (Event event : events) {
             Change part = event instanceof Event.Plain plain ? within(plain.change(), keys) : null;
@@ -88,6 +82,10 @@ public final class WatchedWrite {
 
     /** The size of its keys and values, and a little for each change. */
     public long bytes() {
+        return bytes(events);
+    }
+
+    static long bytes(List<Event> events) {
         long bytes = 0;
         for (Event event : events) {
             bytes += CHANGE_BYTES
@@ -107,7 +105,7 @@ public final class WatchedWrite {
         };
     }
 
-    /** The revision of the write. */
+    /** The revision of the write. With shards it is the commit revision, which unrelated writes may share. */
     public long revision() {
         return revision;
     }

@@ -1,5 +1,6 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -7,6 +8,9 @@ import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.ShardFeed;
+import dev.varve.service.feeds.ShardLogs;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.util.concurrent.Executor;
@@ -20,18 +24,22 @@ public final class Watches implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(Watches.class);
 
+    private final ShardLogs logs;
     private final ServedStore served;
     private final ReadPool pool;
     private final WatchFeeder feeder;
     private final LeaderContact leader;
     private final AtomicInteger open = new AtomicInteger();
 
-    /** @param pool reads the log for watches that are behind */
-    public Watches(ServedStore served, ReadPool pool) {
-        this.served = served;
-        this.pool = pool;
-        this.feeder = new WatchFeeder(this::store);
-        this.leader = new LeaderContact(served);
+    /** The writes that watches which are behind have read, and that their shards have not settled. */
+    private final FairBudget unsettled = new FairBudget(8 << 20, 4 << 20);
+
+    public Watches(ShardLogs logs) {
+        this.logs = logs;
+        this.served = logs.served();
+        this.pool = logs.pool();
+        this.feeder = new WatchFeeder(logs);
+        this.leader = new LeaderContact(logs);
     }
 
     /**
@@ -42,7 +50,7 @@ public final class Watches implements AutoCloseable {
      * @param deadlineNanos until when it may wait for a leader, and for the node to apply {@code after}
      */
     public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
-        if (!leader.isNeeded()) {
+        if (logs.isSharded() || !leader.isNeeded()) {
             place(caller, prefix, after, deadlineNanos, watcher);
             return;
         }
@@ -65,14 +73,18 @@ public final class Watches implements AutoCloseable {
         try {
             Store store = served.replica().store();
             long now = store.revision(); // Read once, since a further write must be reported.
-            if (after == null || (after.incarnation() == store.incarnation() && after.revision() == now)) {
-                begin(caller, prefix, now, watcher);
-                return;
-            }
-            if (after.incarnation() != store.incarnation()) {
+            if (after != null && after.incarnation() != store.incarnation()) {
                 throw new ServiceException(
                         ServiceException.Kind.OTHER_POSITION,
                         "the position was counted by another incarnation of the store, such as before a restore");
+            }
+            if (logs.isSharded()) { // Asked only now, since the root's revisions after its split are no positions.
+                placeInShards(caller, prefix, after == null ? ShardFeed.NOW : after.revision(), deadlineNanos, watcher);
+                return;
+            }
+            if (after == null || after.revision() == now) {
+                begin(caller, prefix, now, false, watcher);
+                return;
             }
             Executor suspended = watcher.suspend();
             served.replica()
@@ -87,11 +99,36 @@ public final class Watches implements AutoCloseable {
         }
     }
 
-    private void begin(Caller caller, byte[] prefix, long position, Watcher watcher) {
+    private void placeInShards(Caller caller, byte[] prefix, long after, long deadlineNanos, Watcher watcher) {
+        caller.current().require(Permission.READ, RangeQuery.prefix(prefix)); // Before any shard is raised.
+        Executor suspended = watcher.suspend();
+        WatchStart.Outcome outcome = new WatchStart.Outcome() {
+            @Override
+            public void found(long position, boolean isBehind) {
+                logs.answered(position);
+                suspended.execute(() -> {
+                    try {
+                        begin(caller, prefix, position, isBehind, watcher);
+                    } catch (ServiceException e) {
+                        watcher.refused(e);
+                    }
+                });
+            }
+
+            @Override
+            public void refused(ServiceException failure) {
+                suspended.execute(() -> watcher.refused(failure));
+            }
+        };
+        new WatchStart(logs, caller.tenant(), KeyRange.prefix(prefix), after, deadlineNanos, outcome).begin();
+    }
+
+    /** @param readsFirst whether the watch must read to the end of the logs before it joins the others */
+    private void begin(Caller caller, byte[] prefix, long position, boolean readsFirst, Watcher watcher) {
         Caller now = caller.current();
         now.require(Permission.READ, RangeQuery.prefix(prefix));
         open.incrementAndGet();
-        watcher.opened(new Watch(this, watcher, now, prefix, position));
+        watcher.opened(new Watch(this, watcher, now, prefix, position, readsFirst));
     }
 
     /** Checks whether the log has what follows a position, which may need the disk. */
@@ -109,7 +146,7 @@ public final class Watches implements AutoCloseable {
                     if (refusal != null) {
                         throw refusal;
                     }
-                    begin(caller, prefix, after, watcher);
+                    begin(caller, prefix, after, false, watcher);
                 } catch (ServiceException e) {
                     watcher.refused(e);
                 }
@@ -139,8 +176,13 @@ public final class Watches implements AutoCloseable {
         }
     }
 
-    Store store() {
+    private Store store() {
         return served.replica().store();
+    }
+
+    /** Returns a reader of the logs for a watch that is behind. */
+    Backlog backlog(Watch watch, Runnable wake) {
+        return new Backlog(logs, unsettled, watch.tenant(), watch.keys(), watch.position(), wake);
     }
 
     /** The failure of a watch that reads the log. Where the log is damaged, it cannot go on. */
@@ -148,7 +190,9 @@ public final class Watches implements AutoCloseable {
         return switch (failure.kind()) {
             case CORRUPTION, IO -> {
                 logger.error("A watch cannot read the log behind revision {}: {}", position, failure.getMessage());
-                yield ServiceException.compacted("the log cannot be read", store().revision());
+                yield ServiceException.compacted(
+                        "the log cannot be read",
+                        logs.isSharded() ? served.replica().timeMicros() : store().revision());
             }
             default -> ServiceException.of(failure);
         };
@@ -158,16 +202,16 @@ public final class Watches implements AutoCloseable {
         return leader;
     }
 
-    long join(Watch watch) {
-        return feeder.join(watch);
+    long join(Watch watch, long ticket) {
+        return feeder.join(watch, ticket);
     }
 
     void leave(Watch watch) {
         feeder.leave(watch);
     }
 
-    long delivered() {
-        return feeder.delivered();
+    long delivered(KeyRange keys) {
+        return feeder.delivered(keys);
     }
 
     void closed() {

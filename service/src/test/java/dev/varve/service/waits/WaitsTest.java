@@ -15,6 +15,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -138,8 +139,9 @@ class WaitsTest {
                     }
                 });
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
-        waiters = new Waiters(node, new LocalKeys(node, new ReadPool(DIRECT, 1), audit), memory);
-        channels = new Channels(node, memory, 16);
+        ShardLogs logs = new ShardLogs(node, new ReadPool(DIRECT, 1));
+        waiters = new Waiters(logs, new LocalKeys(node, logs.pool(), audit), memory);
+        channels = new Channels(logs, memory, 16);
     }
 
     @AfterEach

@@ -18,10 +18,12 @@ import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -87,25 +89,38 @@ class WatchesTest {
         public void progress() {}
     }
 
+    private static ShardLogs logs(ServedStore served) {
+        return new ShardLogs(served, new ReadPool(Runnable::run, 1));
+    }
+
+    /** Returns a node whose replica turns out to be closed, when the test lets it. */
+    private static ServedStore unreadable(ServedStore served, CountDownLatch reads, CountDownLatch fails) {
+        return (ServedStore) Proxy.newProxyInstance(
+                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
+                    if (!method.getName().equals("replica")) {
+                        return method.invoke(served, arguments);
+                    }
+                    reads.countDown();
+                    awaitUninterrupted(fails);
+                    throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
+                });
+    }
+
     /** Otherwise it would wait for ever for changes that nobody gives it. */
     @Test
     void aWatchThatJoinsWhileTheLogCannotBeReadIsToldLikeTheOthers(@TempDir Path data) throws Exception {
         CountDownLatch reads = new CountDownLatch(1);
         CountDownLatch fails = new CountDownLatch(1);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run);
-                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1));
-                WatchFeeder feeder = new WatchFeeder(() -> {
-                    reads.countDown();
-                    awaitUninterrupted(fails);
-                    throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
-                })) {
+                Watches watches = new Watches(logs(served));
+                WatchFeeder feeder = new WatchFeeder(logs(unreadable(served, reads, fails)))) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             Client early = new Client();
             Client late = new Client();
             watches.open(caller, "a".getBytes(US_ASCII), null, Long.MAX_VALUE, early);
             watches.open(caller, "b".getBytes(US_ASCII), null, Long.MAX_VALUE, late);
-            feeder.join(early.watch.join());
+            feeder.join(early.watch.join(), 1);
             reads.await();
 
             synchronized (feeder) {
@@ -115,7 +130,7 @@ class WatchesTest {
                                 thread.getName().equals("varve-watch") && thread.getState() == Thread.State.BLOCKED)) {
                     Thread.onSpinWait();
                 }
-                feeder.join(late.watch.join());
+                feeder.join(late.watch.join(), 1);
             }
 
             assertThat(early.told.await(20, TimeUnit.SECONDS)).isTrue();
@@ -130,7 +145,7 @@ class WatchesTest {
         AtomicBoolean stopped = new AtomicBoolean();
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
+                Watches watches = new Watches(logs(served))) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
@@ -158,7 +173,7 @@ class WatchesTest {
     void aWatchThatCatchesUpReadsNoWriteAfterTheLossOfItsRight(@TempDir Path data) {
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
+                Watches watches = new Watches(logs(served))) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             byte[] key = {'k'};
@@ -212,7 +227,7 @@ class WatchesTest {
             }
         }
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(served, new ReadPool(Runnable::run, 1))) {
+                Watches watches = new Watches(logs(served))) {
             AccessControl access = new AccessControl(served, AUDIT, null, false, false);
             List<Keeping> clients = new ArrayList<>();
             for (byte i = 0; i <= 100; i++) {

@@ -191,6 +191,19 @@ public final class AppliedWrites {
             return commitIndex != 0;
         }
 
+        /** Returns the entry with which the large write continues, or 0. It is the same in all replicas. */
+        public long nextPart() {
+            return isWithinWrite() ? index : 0;
+        }
+
+        /** Passes over the parts of the large write that precede an entry. */
+        public void skipTo(long part) throws IOException {
+            if (!isWithinWrite() || part < index || part > commitIndex) {
+                throw new IOException("entry " + part + " does not continue the write behind revision " + revision);
+            }
+            index = part;
+        }
+
         /** Like {@link #next}, but reads only the next record of a large write. */
         public boolean nextRecord(Sink sink) throws IOException {
             if (revision >= visible.revision()) {

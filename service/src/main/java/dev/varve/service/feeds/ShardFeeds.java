@@ -1,0 +1,258 @@
+package dev.varve.service.feeds;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The feeds of one reader. No key belongs to two of them. One thread at a time uses them. */
+public final class ShardFeeds implements AutoCloseable {
+
+    private static final Comparator<ShardFeed> BY_KEYS =
+            Comparator.comparing(feed -> Descriptor.start(feed.keys()), Arrays::compareUnsigned);
+
+    /** The pages of all feeds have about this size together. */
+    private static final int PAGES_BYTES = 1 << 20;
+
+    private static final int PAGE_BYTES_MIN = 16 << 10;
+    private static final int PAGE_BYTES_MAX = 256 << 10;
+
+    /** After this time the interest forgets the keys of clients that have left. */
+    private static final long INTEREST_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    final ShardLogs logs;
+    final Tenant tenant;
+    final Runnable wake;
+    private final Interest.Kind kind;
+    private final Supplier<Stream<KeyRange>> wanted;
+
+    /** The feeds whose interest these share; null if they have their own. */
+    private @Nullable ShardFeeds origin;
+
+    /** In the order of their keys. The list is replaced, and never changed. */
+    private List<ShardFeed> all = List.of();
+
+    /** Null until another node is asked. */
+    private @Nullable Interest interest;
+
+    private long interestNanos;
+
+    /**
+     * Creates an empty set.
+     *
+     * @param tenant who is charged for the pages of other nodes
+     * @param wanted returns what the reader needs. The start of each range must be a prefix of all its keys
+     * @param wake tells the reader, on any thread, that a feed may have more. It must be quick
+     */
+    public ShardFeeds(
+            ShardLogs logs, Tenant tenant, Interest.Kind kind, Supplier<Stream<KeyRange>> wanted, Runnable wake) {
+        this.logs = logs;
+        this.tenant = tenant;
+        this.kind = kind;
+        this.wanted = wanted;
+        this.wake = wake;
+    }
+
+    /** Returns an empty set for the same thread that wants the same changes. */
+    public ShardFeeds sibling(Tenant charged) {
+        ShardFeeds sibling = new ShardFeeds(logs, charged, kind, wanted, wake);
+        sibling.origin = this;
+        return sibling;
+    }
+
+    /** Returns the feeds in the order of their keys. The list does not follow later changes. */
+    public List<ShardFeed> all() {
+        return all;
+    }
+
+    /** Returns the feeds that have keys of a range. */
+    public List<ShardFeed> overlapping(KeyRange keys) {
+        int first = indexOf(Descriptor.start(keys));
+        int end = first;
+        while (end < all.size() && all.get(end).keys().overlaps(keys)) {
+            end++;
+        }
+        return all.subList(first, end);
+    }
+
+    /** Returns the feed that has a key, or null. */
+    public @Nullable ShardFeed with(byte[] key) {
+        int index = indexOf(key);
+        return index < all.size() && all.get(index).keys().contains(key) ? all.get(index) : null;
+    }
+
+    /** Returns the index of the first feed whose keys do not end before a key. */
+    private int indexOf(byte[] key) {
+        int low = 0;
+        for (int high = all.size(); low < high; ) {
+            int middle = (low + high) >>> 1;
+            byte[] end = all.get(middle).keys().end();
+            if (end != null && Arrays.compareUnsigned(end, key) <= 0) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+
+    /** Returns a revision that the commit revisions of all further changes of these keys exceed. */
+    public long settled(KeyRange keys) {
+        List<ShardFeed> feeds = overlapping(keys);
+        long settled = feeds.isEmpty() ? 0 : Long.MAX_VALUE;
+        for (ShardFeed feed : feeds) {
+            settled = Math.min(settled, feed.settled());
+        }
+        return settled;
+    }
+
+    // ---- Adding feeds ----
+
+    /** Adds a feed that begins after a revision, or {@linkplain ShardFeed#NOW now}. It finds the shard of its keys. */
+    public void add(int shard, KeyRange keys, long position) {
+        add(new ShardFeed(this, shard, keys, position, 0, 0));
+    }
+
+    /** Adds a feed at the place of another one. During a visit, that is the place before the record. */
+    public void addAt(ShardFeed other) {
+        add(new ShardFeed(this, other.shard(), other.keys(), other.position(), other.part(), other.settled()));
+    }
+
+    void add(ShardFeed feed) {
+        List<ShardFeed> more = new ArrayList<>(all);
+        more.add(feed);
+        more.sort(BY_KEYS);
+        all = more;
+    }
+
+    void remove(ShardFeed feed) {
+        List<ShardFeed> fewer = new ArrayList<>(all);
+        fewer.remove(feed);
+        all = fewer;
+    }
+
+    /** Adds feeds for just the keys of a range, none of which has a feed. */
+    public void addRange(KeyRange keys, long position) {
+        if (!logs.isSharded()) {
+            add(Descriptor.ROOT, keys, position);
+            return;
+        }
+        logs.shardsIn(keys).forEach(shard -> add(shard.id(), shard.clip(keys), position));
+    }
+
+    /** Adds feeds for all shards that have keys of a range, as far as these have none. */
+    public void addShards(KeyRange keys, long position) {
+        List<ShardFeed> present = overlapping(keys);
+        if (present.size() == 1
+                && Descriptor.intersection(keys, present.getFirst().keys()).equals(keys)) {
+            return;
+        }
+        for (Descriptor shard : logs.shardsIn(keys)) {
+            byte[] start = Descriptor.start(shard.range());
+            for (ShardFeed feed : overlapping(shard.range())) {
+                addGap(shard, new KeyRange(start, Descriptor.start(feed.keys())), keys, position);
+                start = feed.keys().end();
+            }
+            if (start != null) {
+                addGap(shard, KeyRange.atLeast(start), keys, position);
+            }
+        }
+    }
+
+    private void addGap(Descriptor shard, KeyRange gap, KeyRange needed, long position) {
+        KeyRange keys = Descriptor.intersection(shard.range(), gap);
+        if (keys.overlaps(needed)) {
+            add(shard.id(), keys, position);
+        }
+    }
+
+    /** Closes the feeds that have nothing which the reader needs. */
+    public void keepWanted() {
+        Set<ShardFeed> unneeded = new HashSet<>(all);
+        for (Iterator<KeyRange> each = wanted.get().iterator(); !unneeded.isEmpty() && each.hasNext(); ) {
+            overlapping(each.next()).forEach(unneeded::remove);
+        }
+        unneeded.forEach(ShardFeed::close);
+    }
+
+    // ---- What other nodes send ----
+
+    /** Notes that the reader now also needs the changes of a range. No feed passes over them from now on. */
+    public void want(KeyRange keys) {
+        interest = interest == null ? null : interest.with(Descriptor.start(keys));
+    }
+
+    Interest interest() {
+        if (origin != null) {
+            return origin.interest();
+        }
+        Interest known = interest;
+        if (known == null) {
+            known = Interest.of(kind);
+            for (Iterator<KeyRange> each = wanted.get().iterator(); each.hasNext(); ) {
+                known = known.with(Descriptor.start(each.next()));
+            }
+            interest = known;
+            interestNanos = logs.nanos();
+        }
+        return known;
+    }
+
+    int pageBytes() {
+        return Math.clamp(PAGES_BYTES / Math.max(1, all.size()), PAGE_BYTES_MIN, PAGE_BYTES_MAX);
+    }
+
+    // ---- Waiting ----
+
+    /** Makes sure that the reader is woken when a feed has more. Does nothing in a cluster without shards. */
+    public void fetch() {
+        fetch(feed -> true);
+    }
+
+    /** Like {@link #fetch()}, for some of the feeds. */
+    public void fetch(Predicate<ShardFeed> which) {
+        if (!logs.isSharded()) {
+            return;
+        }
+        if (interest != null && logs.nanos() - interestNanos > INTEREST_NANOS) {
+            interest = null;
+        }
+        all.stream().filter(which).forEach(ShardFeed::fetch);
+    }
+
+    /** Returns whether nothing wakes the reader, so that it must call {@link #await}. */
+    public boolean needsAwait() {
+        return !all.isEmpty() && !logs.isSharded();
+    }
+
+    /**
+     * Waits for a write of a store without shards. It returns early if the thread is unparked.
+     *
+     * @return false if there is none
+     */
+    public boolean await(Duration timeout) throws InterruptedException {
+        return all.getFirst().await(timeout);
+    }
+
+    /** Releases the memory of the last records until the next call. */
+    public void pause() {
+        all.forEach(ShardFeed::pause);
+    }
+
+    @Override
+    public void close() {
+        all.forEach(ShardFeed::close);
+    }
+}

@@ -1,0 +1,181 @@
+package dev.varve.service.feeds;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.Replica;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
+import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.storage.KeyRange;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The logs that the readers of a node can follow. It also answers the readers of other nodes. Until the cluster has
+ * shards it sends nothing, and the methods that concern other shards must not be called. Thread-safe.
+ */
+public final class ShardLogs {
+
+    private static final long RETRY_MILLIS = 20;
+
+    private final ServedStore served;
+    private final ReadPool pool;
+    private final @Nullable ShardHost host;
+    private final Shards shards;
+    private final ReplicaCalls calls;
+    private final Map<Integer, ShardRevisions> revisions = new ConcurrentHashMap<>();
+
+    /** The newest lineage of each shard that was read on this node. It holds for all replicas. */
+    private final Map<Integer, Lineage> lineages = new ConcurrentHashMap<>();
+
+    private volatile boolean sharded;
+
+    /** A revision of a shard that has all writes which were answered before some moment, and its keys then. */
+    public record Confirmed(long revision, Descriptor shard) {}
+
+    /** @param pool reads the log for other nodes */
+    public ShardLogs(ServedStore served, ReadPool pool) {
+        this.served = served;
+        this.pool = pool;
+        this.host = served.shards();
+        this.shards = Shards.of(served);
+        this.calls = new ReplicaCalls(this, shards);
+        calls.handle(ReplicaCalls.PAGE, (replica, in, reply) -> PageCall.answer(this, replica, in, reply));
+        calls.handle(ReplicaCalls.REVISION, (replica, in, reply) -> ShardRevisions.answer(this, replica, in, reply));
+    }
+
+    public ServedStore served() {
+        return served;
+    }
+
+    public ReadPool pool() {
+        return pool;
+    }
+
+    public ReplicaCalls calls() {
+        return calls;
+    }
+
+    public long nanos() {
+        return served.nanos();
+    }
+
+    /** Returns whether the cluster has shards. It is true before the root's split is visible, and then stays so. */
+    public boolean isSharded() {
+        if (!sharded
+                && host != null
+                && (host.isSharded() || served.replica().store().state().isSharded())) {
+            sharded = true;
+        }
+        return sharded;
+    }
+
+    /** Returns the replica of a shard on this node, or null. */
+    public @Nullable Replica replica(int shard) {
+        if (shard == Descriptor.ROOT) {
+            return served.replica();
+        }
+        return host == null ? null : host.replica(shard);
+    }
+
+    /** Returns whether a replica has writes after a position, or will get them. */
+    static boolean isOfUse(Replica replica, long position) {
+        return !(replica instanceof ShardReplica hosted)
+                || hosted.shard() == Descriptor.ROOT
+                || hosted.isServing()
+                || (position != ShardFeed.NOW && replica.store().revision() > position && hosted.hasUsers());
+    }
+
+    /** Returns the lineage with all splits that are visible in a replica. May wait for the disk. */
+    Lineage lineage(ShardReplica replica) {
+        long version = replica.shardView().descriptor().version();
+        Lineage known = version == 0 ? Lineage.UNSHARDED : lineages.get(replica.shard());
+        if (known == null || known.descriptor().version() < version) {
+            known = Lineage.of(replica.store().state());
+            lineages.put(replica.shard(), known);
+        }
+        return known;
+    }
+
+    /** Returns the shards that have keys of a range, as far as this node knows. */
+    public List<Descriptor> shardsIn(KeyRange keys) {
+        ShardMap map = shards.map();
+        return map.isSharded()
+                ? map.shardsIn(keys).stream().map(ShardMap.Shard::descriptor).toList()
+                : List.of(Descriptor.UNSHARDED);
+    }
+
+    void learn(Descriptor descriptor) {
+        shards.learn(descriptor);
+    }
+
+    /** Lets the later writes of this node's clients exceed a revision that one of them gets. */
+    public void answered(long revision) {
+        shards.router().answered(revision);
+    }
+
+    /** Runs a quick task after a delay, on another thread. */
+    public void later(Runnable task, long millis) {
+        shards.calls().later(task, millis);
+    }
+
+    ShardRevisions revisions(int shard) {
+        return revisions.computeIfAbsent(shard, id -> new ShardRevisions(this, shards.calls(), id));
+    }
+
+    /** Asks for a raise of a shard to a revision. The caller repeats that until it has seen the revision. */
+    public void raise(int shard, long revision) {
+        revisions(shard).raise(revision, false);
+    }
+
+    /**
+     * Finds the shards with keys of some ranges, and for each a revision that has all writes which were answered before
+     * this call. A spanning write may be only prepared there.
+     *
+     * @param then receives the shards, or none and the failure; on any thread
+     */
+    public void confirm(
+            List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
+        Map<Integer, Descriptor> asked = new TreeMap<>();
+        keys.forEach(range -> shardsIn(range).forEach(shard -> asked.put(shard.id(), shard)));
+        List<Confirmed> found = new ArrayList<>();
+        List<Integer> silent = new ArrayList<>();
+        for (int shard : asked.keySet()) {
+            revisions(shard).confirm(deadlineNanos, confirmed -> {
+                synchronized (found) {
+                    var _ = confirmed == null ? silent.add(shard) : found.add(confirmed);
+                    if (found.size() + silent.size() < asked.size()) {
+                        return;
+                    }
+                }
+                List<Descriptor> split = found.stream()
+                        .map(Confirmed::shard)
+                        .filter(now -> now.version()
+                                > asked.getOrDefault(now.id(), now).version())
+                        .toList();
+                split.forEach(this::learn);
+                if (silent.isEmpty() && split.isEmpty()) {
+                    then.accept(found, null);
+                } else if (silent.isEmpty() && nanos() - deadlineNanos < 0) {
+                    later(() -> confirm(keys, deadlineNanos, then), RETRY_MILLIS);
+                } else {
+                    then.accept(List.of(), noLeader(silent.isEmpty() ? shard : silent.getFirst()));
+                }
+            });
+        }
+    }
+
+    private static ServiceException noLeader(int shard) {
+        return new ServiceException(
+                ServiceException.Kind.NO_LEADER,
+                "this node has reached no leader of shard " + shard + " in time. Try again, or use another node");
+    }
+}
