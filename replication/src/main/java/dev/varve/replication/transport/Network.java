@@ -69,7 +69,7 @@ final class Network {
     private final AtomicLong nextCall = new AtomicLong(1);
 
     /**
-     * The threads of all shards. Their tasks may wait for the lock of a shard's Raft node, and must not hold up the root.
+     * The threads of all shards. Their tasks may wait for the lock of a shard's Raft node, and must not delay the root.
      *
      * @param pool runs {@link OrderedTasks}, so it has at most one thread for each shard and connection
      */
