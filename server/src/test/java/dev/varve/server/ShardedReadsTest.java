@@ -53,9 +53,12 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -65,6 +68,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("proof")
 @Timeout(60)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ShardedReadsTest {
 
@@ -160,6 +164,24 @@ class ShardedReadsTest {
         }
         assertThat(paged).isEqualTo(KEYS);
         assertThat(scanned).isEqualTo(KEYS);
+    }
+
+    /** The last test, since the node stays dead. */
+    @Test
+    @Order(Integer.MAX_VALUE)
+    void aNodeWithoutAReplicaGoesOnWhenTheLeaderDies() throws IOException {
+        int shard = cluster.shardOf("a");
+        String node = cluster.without(shard);
+        assertThat(redis(node, "GET", "a")).isEqualTo("$1 a");
+        ShardedCluster.until(
+                "all writes are finished",
+                () -> cluster.nodes().stream()
+                        .flatMap(each -> cluster.host(each).replicas().stream())
+                        .allMatch(replica -> replica.shardView().prepared().count() == 0));
+        cluster.kill(cluster.leader(shard));
+        assertThat(redis(node, "GET", "a")).isEqualTo("$1 a");
+        assertThat(redis(node, "KEYS", "*")).isEqualTo(array(KEYS));
+        assertThat(keysOf(get(node, "/v1/keys"))).isEqualTo(KEYS);
     }
 
     private String scan(String node, String cursor, List<String> found) throws IOException {

@@ -313,7 +313,9 @@ public final class KeyValueService {
 
     /** Returns how many expired keys this node has deleted since its start. */
     public long expiredKeys() {
-        return served.replica().sequencerStats().expiry().expired();
+        return served.replicas().stream()
+                .mapToLong(replica -> replica.sequencerStats().expiry().expired())
+                .sum();
     }
 
     private boolean hasShards(Reading root) {
