@@ -5,7 +5,7 @@ import dev.varve.commands.operations.Operation;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** Encodes the operations of a read for a node that has a replica of their shard: {@code docs/formats/shard-reads.md}. */
+/** Encodes the operations of a read for another node: {@code docs/formats/shard-reads.md}. */
 public final class ReadOperations {
 
     private static final byte GET = 1;
