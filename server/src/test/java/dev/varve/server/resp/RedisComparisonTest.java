@@ -224,6 +224,8 @@ class RedisComparisonTest {
             case "LASTSAVE", "RANDOMKEY", "MEMORY", "INFO", "CLIENT INFO", "CLIENT LIST", "CLIENT ID" ->
                 wanted.text().charAt(0) == found.text().charAt(0)
                         && wanted.text().startsWith("$-") == found.text().startsWith("$-");
+            case "WAIT" ->
+                SHARDS.isEmpty() ? wanted.equals(found) : found.text().matches(":[12]"); // Redis is alone.
             case "COMMAND" ->
                 wanted.equals(found)
                         || (command.get(1).equalsIgnoreCase("INFO")
