@@ -234,7 +234,11 @@ public final class GroupRequests {
     /** Called when this node leads in a term; see {@link ReplicaNode.Listener#leading}. */
     public void leading(long term) {
         decisions.begin(term, () -> {
-            logger.info("node '{}' leads in term {}", transport.identity().node(), term);
+            logger.info(
+                    "{}node '{}' leads in term {}",
+                    transport.logPrefix(),
+                    transport.identity().node(),
+                    term);
             router.leaderChanged();
         });
     }

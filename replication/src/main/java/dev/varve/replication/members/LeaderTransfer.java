@@ -91,7 +91,7 @@ public final class LeaderTransfer {
         this.blocking = blocking;
         this.ticker = ticker;
         this.space = space;
-        String prefix = transport.shard() == 0 ? "" : "shard " + transport.shard() + ": ";
+        String prefix = transport.logPrefix();
         this.group = prefix;
         this.absences =
                 new Absences(words -> logger.warn("{}{}", prefix, words), words -> logger.info("{}{}", prefix, words));

@@ -137,7 +137,7 @@ public final class LogTruncation {
             // EBUSY: a checkpoint is in progress. Another one would truncate the log up to that checkpoint.
             boolean failed = !status.isOk() && status.getRaftError() != RaftError.EBUSY && !closed;
             if (failed && retryDue.compareAndSet(false, true)) {
-                logger.warn("cannot truncate the log, retrying in 10 s: {}", status);
+                logger.warn("{}cannot truncate the log, retrying in 10 s: {}", transport.logPrefix(), status);
                 transport.schedule(this::retry, RETRY_MILLIS);
             } else if (status.isOk()) {
                 retryDue.set(false); // A retry would truncate the log up to this checkpoint.

@@ -156,7 +156,7 @@ public final class ReplicaRepair {
                 compareForThoseWhoAsk();
                 compareAfterScrub();
             } catch (RuntimeException e) {
-                logger.error("unexpected error while repairing damage; will retry", e);
+                logger.error("{}unexpected error while repairing damage; will retry", transport.logPrefix(), e);
                 pause();
             }
         }
@@ -183,7 +183,7 @@ public final class ReplicaRepair {
                 return;
             }
         } catch (IOException e) {
-            logger.warn("cannot repair damaged files yet; will retry: {}", e.getMessage());
+            logger.warn("{}cannot repair damaged files yet; will retry: {}", transport.logPrefix(), e.getMessage());
             first.incrementAndGet();
         }
         pause();
@@ -195,7 +195,10 @@ public final class ReplicaRepair {
     private void rebuild(CorruptionException fatal) {
         String refusal = rebuilding.rebuild(String.valueOf(fatal.getMessage()));
         if (refusal != null) {
-            logger.warn("the node has failed because of damage and cannot be rebuilt: {}", refusal);
+            logger.warn(
+                    "{}the node has failed because of damage and cannot be rebuilt: {}",
+                    transport.logPrefix(),
+                    refusal);
         }
         pause();
     }
@@ -225,7 +228,8 @@ public final class ReplicaRepair {
             flush();
         }
         await("the log to begin after entry " + applied, () -> log.firstIndex() > applied);
-        logger.info("the log now begins at entry {}, after its damaged part", log.firstIndex());
+        logger.info(
+                "{}the log now begins at entry {}, after its damaged part", transport.logPrefix(), log.firstIndex());
         return true;
     }
 
@@ -287,7 +291,9 @@ public final class ReplicaRepair {
         long ended = store.state().scrubber().progress().passes();
         if (ended > scrubs) {
             scrubs = ended;
-            compare((digests, failure) -> {}, failure -> logger.warn("cannot compare the replicas: {}", failure));
+            compare(
+                    (digests, failure) -> {},
+                    failure -> logger.warn("{}cannot compare the replicas: {}", transport.logPrefix(), failure));
         }
     }
 
@@ -297,7 +303,8 @@ public final class ReplicaRepair {
             last = digests;
             if (!digests.differences().isEmpty()) {
                 logger.error(
-                        "replicas differ as of revision {}: {} ranges of keys, the first on node '{}'",
+                        "{}replicas differ as of revision {}: {} ranges of keys, the first on node '{}'",
+                        transport.logPrefix(),
                         digests.revision(),
                         digests.differences().size(),
                         digests.differences().getFirst().node());

@@ -172,12 +172,17 @@ public final class StateFetcher implements AutoCloseable {
             if (leftovers && thread == null) {
                 leftovers = false;
                 if (IncomingState.isIn(environment.files(), data)) {
-                    logger.info("removing files of a fetched checkpoint, which are no longer needed");
+                    logger.info(
+                            "{}removing files of a fetched checkpoint, which are no longer needed",
+                            transport.logPrefix());
                     IncomingState.remove(environment.files(), data);
                 }
             }
         } catch (IOException e) {
-            logger.warn("cannot remove files of a checkpoint that is no longer needed: {}", IoErrors.describe(e));
+            logger.warn(
+                    "{}cannot remove files of a checkpoint that is no longer needed: {}",
+                    transport.logPrefix(),
+                    IoErrors.describe(e));
         } finally {
             lock.unlock();
         }
@@ -231,7 +236,7 @@ public final class StateFetcher implements AutoCloseable {
     }
 
     private void giveUp() {
-        logger.info("entries arrive through the log again; no checkpoint is needed");
+        logger.info("{}entries arrive through the log again; no checkpoint is needed", transport.logPrefix());
         lock.lock();
         try {
             progress = null;
@@ -354,7 +359,8 @@ public final class StateFetcher implements AutoCloseable {
             loggedNanos = environment.ticker().nanos();
             progress = new Progress(bytes, total, "");
             logger.info(
-                    "transfer of the checkpoint of '{}' at entry {} {}: {} of {} bytes in {} files are here",
+                    "{}transfer of the checkpoint of '{}' at entry {} {}: {} of {} bytes in {} files are here",
+                    transport.logPrefix(),
                     from,
                     checkpoint.index(),
                     event,

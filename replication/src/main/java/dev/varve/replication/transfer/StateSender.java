@@ -139,7 +139,7 @@ public final class StateSender implements AutoCloseable {
             }
         } catch (IOException e) {
             drop();
-            logger.warn("cannot send a checkpoint to '{}': {}", from, IoErrors.describe(e));
+            logger.warn("{}cannot send a checkpoint to '{}': {}", transport.logPrefix(), from, IoErrors.describe(e));
             return StateMessages.refusal("cannot send a checkpoint: " + IoErrors.describe(e));
         }
         if (now.files.contents().index() <= lastIndex) {
@@ -157,7 +157,8 @@ public final class StateSender implements AutoCloseable {
         Held now = new Held(random.nextLong(), files);
         held = now;
         logger.info(
-                "offering the checkpoint at entry {}: {} files with {} bytes",
+                "{}offering the checkpoint at entry {}: {} files with {} bytes",
+                transport.logPrefix(),
                 files.contents().index(),
                 files.contents().files().size(),
                 files.contents().sizeBytes());
@@ -228,7 +229,10 @@ public final class StateSender implements AutoCloseable {
     private synchronized void dropUnused() {
         Held now = held;
         if (now != null && ticker.nanos() - now.usedNanos >= LEASE_NANOS) {
-            logger.info("withdrawing the checkpoint offered to {}: no request for 30 s", now.nodes.keySet());
+            logger.info(
+                    "{}withdrawing the checkpoint offered to {}: no request for 30 s",
+                    transport.logPrefix(),
+                    now.nodes.keySet());
             drop();
         }
     }
@@ -247,7 +251,8 @@ public final class StateSender implements AutoCloseable {
             try {
                 now.files.close();
             } catch (IOException | StoreException e) {
-                logger.warn("cannot remove the files of a sent checkpoint: {}", e.getMessage());
+                logger.warn(
+                        "{}cannot remove the files of a sent checkpoint: {}", transport.logPrefix(), e.getMessage());
             }
         }
     }

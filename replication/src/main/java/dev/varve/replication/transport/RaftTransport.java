@@ -1,19 +1,19 @@
 package dev.varve.replication.transport;
 
-import java.util.concurrent.Executor;
-import io.netty.util.concurrent.EventExecutorGroup;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
 import dev.varve.storage.io.Ticker;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.util.concurrent.EventExecutorGroup;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -43,7 +43,6 @@ public final class RaftTransport implements AutoCloseable {
 
     /** Reports the answers to the heartbeats of a shard; null for the root. */
     private final @Nullable OrderedTasks heartbeats;
-
 
     final Map<Integer, CallHandler> handlers = new ConcurrentHashMap<>();
 
@@ -129,6 +128,11 @@ public final class RaftTransport implements AutoCloseable {
     /** Returns the id of the shard whose calls this transport makes; 0 for the root and for the node itself. */
     public int shard() {
         return envelope == null ? 0 : envelope.shard();
+    }
+
+    /** Returns the beginning of a line in the log about this group: the shard, or nothing for the root. */
+    public String logPrefix() {
+        return shard() == 0 ? "" : "shard " + shard() + ": ";
     }
 
     public boolean isClosed() {
