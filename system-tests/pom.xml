@@ -58,7 +58,9 @@
         <minutes>10</minutes>
         <!-- Empty: a fresh one. -->
         <seed></seed>
-        <nodes>3</nodes>
+        <!-- Empty: three, or five with shards. -->
+        <nodes></nodes>
+        <shards>false</shards>
         <clients>32</clients>
         <!-- Empty: all kinds. -->
         <faults></faults>
@@ -75,6 +77,7 @@
                 <varve.chaos.minutes>${minutes}</varve.chaos.minutes>
                 <varve.seed>${seed}</varve.seed>
                 <varve.chaos.nodes>${nodes}</varve.chaos.nodes>
+                <varve.chaos.shards>${shards}</varve.chaos.shards>
                 <varve.chaos.clients>${clients}</varve.chaos.clients>
                 <varve.chaos.faults>${faults}</varve.chaos.faults>
               </systemPropertyVariables>

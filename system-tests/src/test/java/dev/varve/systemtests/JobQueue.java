@@ -13,6 +13,7 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -69,6 +70,7 @@ final class JobQueue {
     /** The job that each answered call of the script has made. */
     private final Map<Integer, Integer> acknowledged = new TreeMap<>();
 
+    private final AtomicInteger subscriptions = new AtomicInteger();
     private int calls;
     private volatile boolean producing = true;
     private volatile boolean working = true;
@@ -113,6 +115,11 @@ final class JobQueue {
         return () -> IntStream.range(0, all.size()).allMatch(i -> all.get(i).size() >= before.get(i) + JOBS_PER_STAGE);
     }
 
+    /** Returns how often the subscriber has connected. It can miss messages only between two connections. */
+    int subscriptions() {
+        return subscriptions.get();
+    }
+
     private Void repeat(Node node, BooleanSupplier wanted, Session session) throws InterruptedException {
         while (wanted.getAsBoolean()) {
             try (RedisConnection redis = connect(node)) {
@@ -152,6 +159,7 @@ final class JobQueue {
     /** While its connection lasts, a subscriber gets every message once and in order. */
     private void subscribe(RedisConnection redis) throws IOException {
         call(redis, "SUBSCRIBE", channel);
+        subscriptions.incrementAndGet();
         for (boolean first = true; working; first = false) {
             for (int job : jobs(served(redis.reply()))) {
                 int last = messages.isEmpty() ? 0 : messages.getLast();

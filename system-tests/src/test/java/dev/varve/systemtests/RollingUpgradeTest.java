@@ -4,12 +4,14 @@ import static dev.varve.systemtests.ClusterProcesses.NAMES;
 import static dev.varve.systemtests.JobQueue.served;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.client.BatchResult;
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.PutOptions;
+import dev.varve.client.RefusedException;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -59,7 +61,8 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
  *
  * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
- * and the queues begin.
+ * and the queues begin. Shards are refused while a node is too old. Then they are enabled under the same load, and
+ * split inside the keys of writers and queues. No subscriber may lose its connection by that.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -70,6 +73,8 @@ class RollingUpgradeTest {
     private static final int WRITES_PER_STAGE = 10;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
+    private static final List<String> BOUNDARIES =
+            List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
     private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
 
     @TempDir
@@ -173,6 +178,7 @@ class RollingUpgradeTest {
                 restart(name, false);
             }
             upgradeForGood();
+            shard();
             for (JobQueue queue : queues) {
                 queue.finish();
             }
@@ -193,7 +199,7 @@ class RollingUpgradeTest {
         }
         try (VarveClient admin = client("n1", adminSecret)) {
             assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
-                    .contains("\"equal\":true");
+                    .startsWith("{\"equal\":true");
         }
     }
 
@@ -209,6 +215,12 @@ class RollingUpgradeTest {
         awaitWhole();
         awaitWrites();
         changeUsers(name);
+        awaitLeader(name);
+        awaitWrites();
+        changeUsers(next(name));
+    }
+
+    private void awaitLeader(String name) {
         try (VarveClient admin = client(name, adminSecret)) {
             await(name, name + " leads", () -> {
                 if (admin.page("/v1/cluster").text().contains("\"leader\":\"" + name + "\"")) {
@@ -218,12 +230,13 @@ class RollingUpgradeTest {
                 return false;
             });
         }
-        awaitWrites();
-        changeUsers(next(name));
     }
 
     private void upgradeForGood() throws Exception {
         for (String name : NAMES) {
+            if (name.equals(NAMES.getLast())) {
+                checkThatShardsAreRefused(name);
+            }
             assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
             versions.upgrade(name);
             cluster.node(name).launch();
@@ -234,6 +247,44 @@ class RollingUpgradeTest {
             startQueues();
         }
         awaitWrites();
+    }
+
+    /** Asks an upgraded node while the old one leads, and again while it leads itself. */
+    private void checkThatShardsAreRefused(String old) {
+        for (String leader : List.of(old, "n1")) {
+            awaitLeader(leader);
+            try (VarveClient admin = client("n1", adminSecret)) {
+                assertThatThrownBy(() -> admin.change("POST", ShardChanges.ENABLE))
+                        .as("led by %s", leader)
+                        .isInstanceOf(RefusedException.class)
+                        .hasMessageContainingAll(old, "Upgrade all nodes first");
+                assertThat(new ShardChanges(admin, cluster.node("n1")).status().jobs())
+                        .isEmpty();
+            }
+            assertThat(level()).isLessThan(ClusterLevel.SHARDS);
+        }
+    }
+
+    /** Afterwards the writes of two writers span shards, and so do the scripts and moves of two queues. */
+    private void shard() throws IOException {
+        List<Integer> subscriptions =
+                queues.stream().map(JobQueue::subscriptions).toList();
+        try (VarveClient admin = client("n2", adminSecret)) {
+            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
+            System.out.println("Enabling shards");
+            shards.enable();
+            awaitWrites();
+            for (String key : BOUNDARIES) {
+                System.out.println("Splitting at " + key);
+                shards.split(key);
+                awaitWrites();
+            }
+            assertThat(shards.status().shards()).hasSize(BOUNDARIES.size() + 1);
+        }
+        changeUsers("n3");
+        assertThat(queues.stream().map(JobQueue::subscriptions))
+                .as("connections of the subscribers")
+                .containsExactlyElementsOf(subscriptions);
     }
 
     /** Each node has the producer of one queue, and the workers and the subscriber of another. */

@@ -9,11 +9,13 @@ import dev.varve.systemtests.Program;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.testkit.history.HistoryFile;
 import dev.varve.testkit.history.Recorder;
+import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -24,9 +26,10 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One run: starts the nodes and the clients, lets the nemesis do its work, and says what came of it. What its parts
@@ -42,16 +45,20 @@ final class Chaos {
             "--log-retention-bytes=16MiB",
             "--rebuild");
 
-    private static final Pattern ENTRY = Pattern.compile("\\{\"key\":\"([^\"]*)\",\"value\":\"([^\"]*)\"}");
+    /** Generous: the machine may be busy with other things. */
+    private static final long RECOVERY_NANOS_MAX = TimeUnit.SECONDS.toNanos(Long.getLong("varve.chaos.patience", 300));
+
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final Plan plan;
     private final Path directory;
     private final SplittableRandom random;
     private final Recorder recorder = new Recorder(Ticker.system());
-    private final Timeline timeline = new Timeline();
+    private final Timeline timeline;
     private final Keyspace keyspace;
     private final StoreClient http;
     private final ConcurrentLinkedQueue<String> violations = new ConcurrentLinkedQueue<>();
+    private final Map<String, Integer> redisPorts = new HashMap<>();
     private volatile boolean stopped;
 
     /**
@@ -63,8 +70,22 @@ final class Chaos {
      * @param length how long faults go on, if nothing is found
      * @param faults the kinds of faults that may happen; empty for all
      * @param seed from which everything follows that is drawn
+     * @param shards true to enable, split and move shards meanwhile. That takes four nodes or more
      */
-    record Plan(List<String> names, int clients, int components, Duration length, Set<String> faults, long seed) {}
+    record Plan(
+            List<String> names,
+            int clients,
+            int components,
+            Duration length,
+            Set<String> faults,
+            long seed,
+            boolean shards) {}
+
+    /** Something that comes true by itself. */
+    @FunctionalInterface
+    interface Hope {
+        boolean fulfilled() throws InterruptedException;
+    }
 
     /**
      * A run that is not begun.
@@ -76,8 +97,9 @@ final class Chaos {
         this.http = http;
         this.plan = plan;
         this.directory = directory;
+        this.timeline = new Timeline(directory.resolve("events.log"));
         this.random = new SplittableRandom(plan.seed());
-        this.keyspace = new Keyspace(plan.components());
+        this.keyspace = new Keyspace(plan.components(), plan.shards());
     }
 
     Recorder recorder() {
@@ -96,6 +118,10 @@ final class Chaos {
         return http;
     }
 
+    boolean hasShards() {
+        return plan.shards();
+    }
+
     /** True when no further call is to begin. */
     boolean stopped() {
         return stopped;
@@ -104,6 +130,26 @@ final class Chaos {
     /** Something was seen that must not be. */
     void violation(String words) {
         violations.add("at second %.1f: %s".formatted(recorder.nanos() / 1e9, words));
+        timeline.note("VIOLATION " + words);
+    }
+
+    /** False if it takes too long; there is no waiting any more once something was found. */
+    boolean await(Hope hope) throws InterruptedException {
+        long end = recorder.nanos() + RECOVERY_NANOS_MAX;
+        while (!hope.fulfilled() && violations.isEmpty()) {
+            if (recorder.nanos() > end) {
+                return false;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        return true;
+    }
+
+    /** The same, with the words of the violation if it takes too long. */
+    void await(String failure, Hope hope) throws InterruptedException {
+        if (!await(hope)) {
+            violation(failure);
+        }
     }
 
     List<String> violations() {
@@ -122,12 +168,15 @@ final class Chaos {
         String nodeOfDisk = names.getLast();
         Path clock = directory.resolve("clock");
         MachineFaults.setClock(clock, 0);
+        for (String name : plan.shards() ? names : List.<String>of()) {
+            redisPorts.put(name, FreePort.find());
+        }
         try (FaultNetwork network = new FaultNetwork(random.split());
                 HistoryFile file = new HistoryFile(history());
                 SmallDisk disk = new SmallDisk(tools, MemberFaults.data(directory, nodeOfDisk));
                 ClusterProcesses cluster =
                         new ClusterProcesses(directory, names, ARGUMENTS, network, (name, _, arguments) -> {
-                            List<String> command = Program.command(jvmOptions(name, arguments), arguments);
+                            List<String> command = command(name, arguments);
                             return name.equals(nodeOfClock) ? MachineFaults.withClock(clock, command) : command;
                         })) {
             cluster.start();
@@ -136,11 +185,27 @@ final class Chaos {
                     new MachineFaults(cluster, directory, tools, disk, nodeOfDisk, clock, nodeOfClock).all());
             ofProcesses.putAll(new MemberFaults(cluster, directory).all());
             Map<String, Fault> ofNetwork = new NetworkFaults(network, names).all();
+            ShardChaos shards = null;
+            if (plan.shards()) {
+                shards = new ShardChaos(this, cluster, redisPorts, plan.length(), random.split());
+                shards.adapt(ofProcesses);
+            }
             restrict(ofProcesses, ofNetwork);
-            return run(cluster, network, file, ofProcesses, ofNetwork);
+            return run(cluster, network, file, shards, ofProcesses, ofNetwork);
         } finally {
             http.close();
         }
+    }
+
+    private List<String> command(String node, List<String> arguments) {
+        List<String> options = jvmOptions(node, arguments);
+        List<String> line = new ArrayList<>(arguments);
+        if (plan.shards()) {
+            // More nodes share the processors.
+            options.addAll(List.of("-XX:TieredStopAtLevel=1", "-Dvarve.warm-up=false"));
+            line.add("--resp=127.0.0.1:" + redisPorts.get(node));
+        }
+        return Program.command(options, line);
     }
 
     /** The launcher's options, with a heap that does not follow the tiny {@code --memory}. */
@@ -173,6 +238,7 @@ final class Chaos {
             ClusterProcesses cluster,
             FaultNetwork network,
             HistoryFile file,
+            @Nullable ShardChaos shards,
             Map<String, Fault> ofProcesses,
             Map<String, Fault> ofNetwork)
             throws IOException, InterruptedException {
@@ -184,14 +250,18 @@ final class Chaos {
         }
         Judge judge = new Judge(this, direct, file);
         Leaders leaders = new Leaders(this, cluster);
-        Nemesis nemesis = new Nemesis(this, cluster, leaders, ofProcesses, ofNetwork, random.split());
+        Nemesis nemesis = new Nemesis(this, cluster, leaders, shards, ofProcesses, ofNetwork, random.split());
         List<Thread> threads = new ArrayList<>();
         threads.add(Thread.startVirtualThread(leaders));
         threads.add(Thread.ofPlatform().name("judge").start(judge));
         threads.add(Thread.startVirtualThread(new Filler(this, direct, random.split())));
-        for (int i = 0; i < plan.clients(); i++) {
+        int spanning = shards == null ? 0 : 2 * plan.clients() / 3;
+        for (int i = 0; i < plan.clients() - spanning; i++) {
             threads.add(
                     Thread.startVirtualThread(new ChaosClient(i, this, i % 3 == 0 ? fronts : direct, random.split())));
+        }
+        if (shards != null) {
+            threads.addAll(shards.start(spanning));
         }
         nemesis.run(plan.length().toNanos());
         stopped = true;
@@ -200,7 +270,11 @@ final class Chaos {
         }
         keyspace.retireAll();
         judge.judge(0);
-        recorder.reversals().forEach(this::violation);
+        if (shards == null) {
+            recorder.reversals().forEach(this::violation);
+        } else {
+            shards.finish();
+        }
         if (http.damagesTold() > 0 && !nemesis.counts().containsKey(MachineFaults.FLIP)) {
             violation("clients were told of damage, and there was none");
         }
@@ -209,7 +283,7 @@ final class Chaos {
         } catch (AssertionError | VarveException e) {
             violation("the nodes cannot be compared in the end: " + e.getMessage());
         }
-        String background = background(cluster);
+        String background = (shards == null ? "" : shards.summary() + "\n") + background(cluster);
         String summary = summary(nemesis, judge, network, background);
         Files.writeString(directory.resolve("timeline.html"), TimelinePage.of(timeline, summary));
         return summary;
@@ -244,13 +318,12 @@ final class Chaos {
             String body = cluster.get(node, "/range?start=%00&end=%FF&consistency=stale")
                     .body();
             Map<String, String> found = new TreeMap<>();
-            Matcher entry = ENTRY.matcher(body);
-            while (entry.find()) {
-                String name = Payload.name(entry.group(2));
+            StoreClient.entries(body).forEach((key, value) -> {
+                String name = Payload.name(value);
                 if (Payload.lifetimeMillis(name) == 0) { // Others may end between two of these reads.
-                    found.put(entry.group(1), name);
+                    found.put(key, name);
                 }
-            }
+            });
             judge.compare(node, found);
             distinct.add(found);
         }

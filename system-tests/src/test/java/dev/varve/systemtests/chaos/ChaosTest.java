@@ -33,17 +33,25 @@ import org.junit.jupiter.params.provider.EnumSource;
  * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
+ * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes, and an operator enables, splits and moves shards
+ * meanwhile. The boundaries lie inside the groups of keys, and revisions must be in order only for each key. Further
+ * clients span shards with {@link WriterLists}, which must be serializable, and with {@link Accounts}, which must keep
+ * their sum. In the end every job has ended, no prepared row stays, and the replicas of each shard are equal. A run
+ * goes on until it has split, moved and spanned shards, and fails if it never does.
+ *
  * <p>Maven's profile {@code chaos} takes {@code -Dminutes} (10), {@code -Dseed}, {@code -Dnodes} (3), {@code -Dclients}
- * (32) and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
+ * (32), {@code -Dshards} and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
+ * {@code -Dvarve.chaos.patience} sets the seconds in which the cluster must recover (300).
  * {@code -Dvarve.chaos.planted} plants bugs in a real cluster, all of which must be found.
  *
- * <p>The test draws {@code target/chaos/seed-N/timeline.html}. A failed run keeps its history, logs and data there, and
- * prints the command that checks the history again.
+ * <p>The test draws {@code target/chaos/seed-N/timeline.html}. Beside it, {@code events.log} lists the faults.
+ * A failed run keeps its history, logs and data there, and prints the command that checks the history again.
  */
 @Tag("proof")
 class ChaosTest {
 
     private static final int SECONDS = 30;
+    private static final int SECONDS_WITH_SHARDS = 45;
     private static final int CLIENTS = 9;
     private static final Path PLACE = Path.of("target", "chaos");
 
@@ -58,8 +66,11 @@ class ChaosTest {
         }
         long seed = Seeds.fresh();
         Integer minutes = Integer.getInteger("varve.chaos.minutes");
-        Duration length = minutes != null ? Duration.ofMinutes(minutes) : Duration.ofSeconds(SECONDS);
-        List<String> names = IntStream.rangeClosed(1, Integer.getInteger("varve.chaos.nodes", 3))
+        boolean shards = Boolean.getBoolean("varve.chaos.shards");
+        Duration length = minutes != null
+                ? Duration.ofMinutes(minutes)
+                : Duration.ofSeconds(shards ? SECONDS_WITH_SHARDS : SECONDS);
+        List<String> names = IntStream.rangeClosed(1, Integer.getInteger("varve.chaos.nodes", shards ? 5 : 3))
                 .mapToObj(number -> "n" + number)
                 .toList();
         Path directory = PLACE.resolve("seed-" + seed).toAbsolutePath();
@@ -67,8 +78,8 @@ class ChaosTest {
         Files.createDirectories(directory);
         int clients = Integer.getInteger("varve.chaos.clients", CLIENTS);
         String faults = System.getProperty("varve.chaos.faults", "");
-        Chaos.Plan plan = new Chaos.Plan(
-                names, clients, 2 * clients, length, faults.isEmpty() ? Set.of() : Set.of(faults.split(",")), seed);
+        Set<String> kinds = faults.isEmpty() ? Set.of() : Set.of(faults.split(","));
+        Chaos.Plan plan = new Chaos.Plan(names, clients, shards ? clients : 2 * clients, length, kinds, seed, shards);
         Chaos chaos = new Chaos(new StoreClient(), plan, directory);
         System.out.println(chaos.run());
         System.out.println("timeline: " + directory.resolve("timeline.html"));
@@ -93,7 +104,7 @@ class ChaosTest {
         Files.createDirectories(directory);
         Chaos chaos = new Chaos(
                 new SpoiltClient(bug, new SplittableRandom(1)),
-                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, 3, Duration.ofSeconds(90), Set.of(), 1),
+                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, 3, Duration.ofSeconds(90), Set.of(), 1, false),
                 directory);
         System.out.println(bug + " planted: " + chaos.run());
         assertThat(chaos.violations()).isNotEmpty();

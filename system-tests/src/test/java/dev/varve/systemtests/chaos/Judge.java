@@ -10,6 +10,7 @@ import dev.varve.testkit.history.Recorder;
 import dev.varve.testkit.history.Verdict;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -84,6 +85,9 @@ final class Judge implements Runnable {
             case Verdict.Linearizable good -> states += good.states();
             case Verdict bad -> chaos.violation(bad.toString());
         }
+        if (chaos.hasShards()) {
+            checkRevisions(all);
+        }
         boolean allEnded = all.stream()
                 .noneMatch(call -> call.outcome().kind() == Outcome.Kind.UNKNOWN
                         && call.operation().kind() != Operation.Kind.EXPIRE
@@ -98,6 +102,20 @@ final class Judge implements Runnable {
         }
     }
 
+    /** Each shard counts its own revisions, so only calls that share a key must have theirs in order. */
+    private void checkRevisions(List<Call> all) {
+        List<Call> answered = all.stream().filter(call -> call.revision() > 0).toList();
+        for (Call later : answered) {
+            long least = later.revision() + (later.operation().kind().reads() ? 1 : 0);
+            answered.stream()
+                    .filter(call -> call.endNanos() < later.beginNanos() && call.revision() >= least)
+                    .filter(call -> !Collections.disjoint(
+                            call.operation().keys(), later.operation().keys()))
+                    .findFirst()
+                    .ifPresent(call -> chaos.violation("the revision of " + later + " is too low after " + call));
+        }
+    }
+
     private @Nullable Call readOnceMore(Component component) throws InterruptedException {
         Operation operation = component.keys().size() == 1
                 ? Operation.get(component.keys().getFirst())
@@ -108,6 +126,9 @@ final class Judge implements Runnable {
                     chaos.http().send(urls.get(next++ % urls.size()), operation, null, "linearizable");
             if (answer.outcome().kind() == Outcome.Kind.DONE) {
                 return begun.end(answer.outcome(), answer.revision());
+            }
+            if (!chaos.violations().isEmpty()) {
+                return null; // The run has failed, and should end soon.
             }
             LockSupport.parkNanos(PAUSE_NANOS);
         }

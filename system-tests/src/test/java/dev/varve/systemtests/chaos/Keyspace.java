@@ -20,6 +20,11 @@ final class Keyspace {
 
     private static final int GROUP = 4;
 
+    /** With shards, the keys lie in so many ranges, each with a boundary in its middle. */
+    static final int LANES = 2;
+
+    private static final int NUMBER_MAX = 999_999;
+
     /** What is done with the keys of a component. */
     enum Shape {
         /** One key, with everything that is done to one. */
@@ -36,7 +41,9 @@ final class Keyspace {
 
     private final List<Component> active = new ArrayList<>();
     private final ConcurrentLinkedQueue<Component> retired = new ConcurrentLinkedQueue<>();
+    private final boolean nests;
     private int made;
+    private int numbers;
 
     /** Some keys and all calls on them. Guarded by itself. */
     static final class Component {
@@ -48,10 +55,12 @@ final class Keyspace {
         private int inFlight;
         private long lastEndNanos;
 
-        Component(int number, Shape shape) {
+        Component(int number, Shape shape, boolean nests) {
             this.shape = shape;
-            for (int i = 0; i < (shape == Shape.SINGLE || shape == Shape.COUNTER ? 1 : GROUP); i++) {
-                keys.add("c%06d/k%d".formatted(number, i));
+            boolean single = shape == Shape.SINGLE || shape == Shape.COUNTER;
+            for (int i = 0; i < (single ? 1 : GROUP); i++) {
+                boolean upper = single ? number / 8 % 2 == 0 : i >= GROUP / 2;
+                keys.add(nests ? nested(number / 4 % LANES, number, upper, "k" + i) : "c%06d/k%d".formatted(number, i));
             }
         }
 
@@ -98,16 +107,45 @@ final class Keyspace {
         }
     }
 
-    /** @param components how many there are at a time */
-    Keyspace(int components) {
+    /**
+     * Makes the first components.
+     *
+     * @param components how many there are at a time
+     * @param nests true for {@linkplain #nested keys on both sides of a boundary}
+     */
+    Keyspace(int components, boolean nests) {
+        this.nests = nests;
         for (int i = 0; i < components; i++) {
             active.add(make());
         }
     }
 
     private Component make() {
-        Shape shape = Shape.values()[made % Shape.values().length];
-        return new Component(made++, shape);
+        return new Component(newNumber(), Shape.values()[made++ % Shape.values().length], nests);
+    }
+
+    /** Returns a number for keys that nobody has used. */
+    synchronized int newNumber() {
+        return numbers++;
+    }
+
+    /**
+     * Returns a key below or above the middle of a lane. Keys with higher numbers lie closer to the middle. So one
+     * boundary cuts all groups of a lane, and the range of a group has few other keys.
+     */
+    static String nested(int lane, int number, boolean upper, String name) {
+        return "c%d/%s%06d/%s".formatted(lane, upper ? "b" : "a", upper ? NUMBER_MAX - number : number, name);
+    }
+
+    /** Returns the boundary in the middle of a lane. */
+    static String middle(int lane) {
+        return "c" + lane + "/b";
+    }
+
+    /** Returns a key that is in use. */
+    synchronized String anyKey(RandomGenerator random) {
+        List<String> keys = active.get(random.nextInt(active.size())).keys();
+        return keys.get(random.nextInt(keys.size()));
     }
 
     /** A component for one call, to be released with it. */

@@ -16,6 +16,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /** What happens to the disk and the clock of a node, as far as this machine has the tools and the rights for it. */
 final class MachineFaults {
@@ -93,7 +94,7 @@ final class MachineFaults {
         if (stopped) {
             node.stop();
         }
-        BitRot.Flip flip = BitRot.flip(data, random, stopped);
+        BitRot.Flip flip = BitRot.flip(stopped ? anyStore(data, random) : data, random, stopped);
         LockSupport.parkNanos(hold);
         if (stopped) {
             node.launch();
@@ -102,6 +103,19 @@ final class MachineFaults {
             throw new IllegalStateException(flip + " is still damaged");
         }
         return flip + (stopped ? ", while it was stopped" : "");
+    }
+
+    /** Returns the directory of a stopped node, or that of one of its shards. */
+    private static Path anyStore(Path data, RandomGenerator random) throws IOException {
+        List<Path> stores = new ArrayList<>(List.of(data));
+        if (Files.isDirectory(data.resolve("shards"))) {
+            try (Stream<Path> shards = Files.list(data.resolve("shards"))) {
+                shards.filter(shard -> String.valueOf(shard.getFileName()).matches("\\d+"))
+                        .sorted()
+                        .forEach(stores::add);
+            }
+        }
+        return stores.get(random.nextInt(stores.size()));
     }
 
     private String slowDisk(String target, long hold, RandomGenerator random) throws IOException, InterruptedException {

@@ -10,6 +10,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lets faults happen, in rounds: one, or one to a process and one to the network at once, then peace until writing goes
@@ -20,16 +21,17 @@ final class Nemesis {
     private static final long HOLD_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long HOLD_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
     private static final long PEACE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final int WRITES_OF_RECOVERY = 20;
-    /** Generous: the machine may be busy with other things. */
-    private static final int RECOVERY_SECONDS_MAX = 300;
+
+    /** A run that has done too little with its shards goes on for so long at most. */
+    private static final long OVERTIME_NANOS = TimeUnit.MINUTES.toNanos(3);
 
     private static final int ROUNDS_BETWEEN_COMPARISONS = 6;
 
     private final Chaos chaos;
     private final ClusterProcesses cluster;
     private final Leaders leaders;
+    private final @Nullable ShardChaos shards;
     private final SplittableRandom random;
     private final Map<String, Fault> ofProcesses;
     private final Map<String, Fault> ofNetwork;
@@ -41,12 +43,14 @@ final class Nemesis {
             Chaos chaos,
             ClusterProcesses cluster,
             Leaders leaders,
+            @Nullable ShardChaos shards,
             Map<String, Fault> ofProcesses,
             Map<String, Fault> ofNetwork,
             SplittableRandom random) {
         this.chaos = chaos;
         this.cluster = cluster;
         this.leaders = leaders;
+        this.shards = shards;
         this.ofProcesses = ofProcesses;
         this.ofNetwork = ofNetwork;
         this.random = random;
@@ -55,10 +59,15 @@ final class Nemesis {
     /** Goes on until the time is over, or something was found. */
     void run(long nanos) throws InterruptedException {
         long end = chaos.recorder().nanos() + nanos;
-        while (chaos.recorder().nanos() < end && chaos.violations().isEmpty()) {
+        while (chaos.recorder().nanos() < end + overtimeNanos()
+                && chaos.violations().isEmpty()) {
             LockSupport.parkNanos(random.nextLong(PEACE_NANOS_MAX));
             round();
         }
+    }
+
+    private long overtimeNanos() {
+        return shards != null && shards.lack() != null ? OVERTIME_NANOS : 0;
     }
 
     private void round() throws InterruptedException {
@@ -83,7 +92,7 @@ final class Nemesis {
     /** The next fault, and the node that it affects. */
     private record Strike(String kind, Fault fault, String target, long holdNanos, SplittableRandom random) {}
 
-    /** All kinds are equally likely. Half of the faults affect the leader. */
+    /** All kinds are equally likely. Half of the faults affect a leader. */
     private Strike draw(Map<String, Fault> faults) {
         if (order.stream().noneMatch(faults::containsKey)) {
             order.addAll(faults.keySet());
@@ -93,7 +102,8 @@ final class Nemesis {
         order.remove(kind);
         Fault fault = faults.get(kind);
         List<String> nodes = cluster.names();
-        String target = random.nextBoolean() ? leaders.leader() : nodes.get(random.nextInt(nodes.size()));
+        String leader = shards == null ? leaders.leader() : shards.anyLeader(leaders.leader(), random);
+        String target = random.nextBoolean() ? leader : nodes.get(random.nextInt(nodes.size()));
         long hold = random.nextLong(HOLD_NANOS_MIN, HOLD_NANOS_MAX);
         return new Strike(kind, Objects.requireNonNull(fault), target, hold, random.split());
     }
@@ -119,7 +129,7 @@ final class Nemesis {
 
     private void awaitReady() throws InterruptedException {
         for (String node : cluster.names()) {
-            if (!await(() -> chaos.http().page(cluster.node(node).url(), "/readyz") != null)) {
+            if (!chaos.await(() -> chaos.http().page(cluster.node(node).url(), "/readyz") != null)) {
                 chaos.violation(node + (cluster.node(node).isAlive() ? " is not ready" : " has ended")
                         + " although nothing is done to it");
             }
@@ -128,38 +138,23 @@ final class Nemesis {
 
     private void awaitWrites() throws InterruptedException {
         long goal = chaos.timeline().writes() + WRITES_OF_RECOVERY;
-        if (!await(() -> chaos.timeline().writes() >= goal)) {
-            chaos.violation("nobody can write although nothing is done to the nodes");
+        chaos.await(
+                "nobody can write although nothing is done to the nodes",
+                () -> chaos.timeline().writes() >= goal);
+        if (shards != null) {
+            shards.awaitSpanningWrites();
         }
     }
 
-    private void awaitEqual() {
+    private void awaitEqual() throws InterruptedException {
+        if (shards != null) {
+            shards.awaitWhole();
+        }
         try {
             cluster.awaitCaughtUp();
         } catch (AssertionError | VarveException e) {
             chaos.violation("a node does not catch up although nothing is done to it: " + e.getMessage());
         }
-    }
-
-    /** Something that comes true by itself. */
-    @FunctionalInterface
-    private interface Hope {
-        boolean fulfilled() throws InterruptedException;
-    }
-
-    /** False if it takes too long; there is no waiting any more once something was found. */
-    private boolean await(Hope hope) throws InterruptedException {
-        long end = chaos.recorder().nanos() + TimeUnit.SECONDS.toNanos(RECOVERY_SECONDS_MAX);
-        while (!hope.fulfilled()) {
-            if (!chaos.violations().isEmpty()) {
-                return true;
-            }
-            if (chaos.recorder().nanos() > end) {
-                return false;
-            }
-            LockSupport.parkNanos(POLL_NANOS);
-        }
-        return true;
     }
 
     /** How often what happened. */

@@ -2,6 +2,7 @@ package dev.varve.systemtests.chaos;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.systemtests.Program;
 import dev.varve.testkit.history.Operation;
 import dev.varve.testkit.history.Outcome;
 import java.io.IOException;
@@ -33,6 +34,7 @@ class StoreClient implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(6);
     private static final Pattern ENTRY = Pattern.compile("\\{\"key\":\"([^\"]*)\",\"value\":\"([^\"]*)\"}");
     private static final Pattern CODE = Pattern.compile("\"code\":\"([^\"]*)\"");
+    private static final Pattern DAMAGE = Pattern.compile("\"code\":\"corruption\"|^-ERR .*corruption: ");
 
     private final Tags tags = new Tags();
     private final AtomicLong damagesTold = new AtomicLong();
@@ -52,6 +54,44 @@ class StoreClient implements AutoCloseable {
         static Answer of(Outcome outcome) {
             return new Answer(outcome, 0, null);
         }
+    }
+
+    /** An answer as it came. Its revision is 0 if it names none. */
+    record Response(int status, String body, long revision) {
+
+        /** The status of a request that was not sent. */
+        static final int UNSENT = 0;
+
+        /** The status of a request without an answer. */
+        static final int LOST = -1;
+    }
+
+    /** Sends any request. It gets the usual timeout, unless its target has one. */
+    Response exchange(String url, String method, String target, @Nullable String body, @Nullable String idempotencyKey)
+            throws InterruptedException {
+        boolean isLong = target.contains("timeout=");
+        String timeout = isLong ? "" : (target.contains("?") ? "&" : "?") + "timeout=" + TIMEOUT.toMillis() + "ms";
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(url + target + timeout))
+                .method(method, body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
+                .timeout(isLong ? Duration.ofSeconds(Program.PATIENCE_SECONDS) : PATIENCE);
+        if (idempotencyKey != null) {
+            request.header("Idempotency-Key", idempotencyKey);
+        }
+        try {
+            HttpResponse<String> response = http.send(request.build(), BodyHandlers.ofString(UTF_8));
+            return new Response(response.statusCode(), response.body(), revision(response));
+        } catch (ConnectException nothingSent) {
+            return new Response(Response.UNSENT, "", 0);
+        } catch (IOException brokenOrLate) {
+            return new Response(Response.LOST, brokenOrLate.toString(), 0);
+        }
+    }
+
+    /** Returns whether an error of either protocol says that data are damaged, and counts it if so. */
+    boolean tellsOfDamage(String error) {
+        boolean tells = DAMAGE.matcher(error).find();
+        damagesTold.addAndGet(tells ? 1 : 0);
+        return tells;
     }
 
     /**
@@ -155,8 +195,7 @@ class StoreClient implements AutoCloseable {
         if (code.equals("precondition-failed") && operation.kind().conditional()) {
             return Answer.of(Outcome.missed());
         }
-        if (code.equals("corruption")) {
-            damagesTold.incrementAndGet();
+        if (tellsOfDamage(body)) {
             return Answer.of(Outcome.unknown());
         }
         return switch (status) {
@@ -170,20 +209,31 @@ class StoreClient implements AutoCloseable {
         if (operation.kind() != Operation.Kind.RANGE) {
             return Outcome.found(List.of(Payload.name(body)));
         }
-        Map<String, String> entries = new HashMap<>();
-        Matcher entry = ENTRY.matcher(body);
-        while (entry.find()) {
-            entries.put(entry.group(1), Payload.name(entry.group(2)));
-        }
+        Map<String, String> entries = entries(body);
         List<@Nullable String> found = new ArrayList<>();
-        operation.keys().forEach(key -> found.add(entries.get(key)));
+        for (String key : operation.keys()) {
+            String value = entries.get(key);
+            found.add(value == null ? null : Payload.name(value));
+        }
         return Outcome.found(found);
+    }
+
+    /** Returns the values in the answer to a range, by their keys. */
+    static Map<String, String> entries(String body) {
+        Map<String, String> entries = new HashMap<>();
+        ENTRY.matcher(body).results().forEach(entry -> entries.put(entry.group(1), entry.group(2)));
+        return entries;
+    }
+
+    /** Returns the number in a revision. */
+    static long revision(String token) {
+        return Long.parseLong(token.substring(token.lastIndexOf('-') + 1));
     }
 
     private static long revision(HttpResponse<String> response) {
         return response.headers()
                 .firstValue("Varve-Revision")
-                .map(token -> Long.parseLong(token.substring(token.lastIndexOf('-') + 1)))
+                .map(StoreClient::revision)
                 .orElse(0L);
     }
 

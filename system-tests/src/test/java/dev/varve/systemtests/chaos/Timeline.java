@@ -1,7 +1,17 @@
 package dev.varve.systemtests.chaos;
 
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+
 import dev.varve.testkit.history.Call;
 import dev.varve.testkit.history.Outcome;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -23,6 +33,7 @@ final class Timeline {
     private final List<Bar> leaders = new ArrayList<>();
     private final List<Bar> gaps = new ArrayList<>();
     private final Map<Outcome.Kind, Long> outcomes = new TreeMap<>();
+    private final Path log;
     private long acknowledgedLastNanos;
     private long writes;
     private long repetitions;
@@ -65,6 +76,11 @@ final class Timeline {
         }
     }
 
+    /** @param log gets a line for each fault and each note */
+    Timeline(Path log) {
+        this.log = log;
+    }
+
     synchronized void ended(Call call) {
         Outcome.Kind outcome = call.outcome().kind();
         outcomes.merge(outcome, 1L, Long::sum);
@@ -91,6 +107,17 @@ final class Timeline {
 
     synchronized void fault(String kind, String label, long beginNanos, long endNanos) {
         faults.add(new Bar(kind, label, beginNanos, endNanos));
+        note("%s %s, for %.1f s".formatted(kind, label, (endNanos - beginNanos) / 1e9));
+    }
+
+    /** Adds a line to the log of the run, with the time of day as in the logs of the nodes. */
+    synchronized void note(String words) {
+        LocalTime now = LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS);
+        try {
+            Files.writeString(log, now + " " + words.strip() + "\n", CREATE, APPEND);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Records an observed leader. */

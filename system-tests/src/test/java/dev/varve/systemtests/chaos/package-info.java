@@ -9,6 +9,8 @@
  * is done with, and gives its calls to the checker of the test kit. The {@link dev.varve.systemtests.chaos.Timeline}
  * holds what is drawn in the end.
  *
+ * <p>{@link dev.varve.systemtests.chaos.ShardChaos} adds an operator of shards, and clients whose commands span them.
+ *
  * <p>Threads: a virtual thread for each client, one for the nemesis and one more for a second fault, one for the judge.
  */
 @NullMarked
