@@ -512,6 +512,34 @@ class ShardedFeedsTest {
         }
     }
 
+    @Test
+    @Order(8)
+    void aNodeWithoutAReplicaGoesOnWhileEachReplicaRestarts() throws IOException {
+        requireShards();
+        String node = cluster.without(HIGH);
+        WatchClient watch = watch(node, "prefix=z-restart");
+        position(watch);
+        RedisSocket subscriber = subscriber(node, "SUBSCRIBE z-restart");
+        RedisSocket client = redis(node);
+
+        for (String holder : cluster.nodesOf(HIGH)) {
+            RedisSocket worker = blocked(node, "BLPOP z-work 0");
+            cluster.stop(holder);
+            assertThat(call(client, "SET z-restart " + holder)).isEqualTo("+OK");
+            call(client, "PUBLISH z-restart " + holder);
+            call(client, "RPUSH z-work " + holder);
+            assertThat(puts(watch.write()).getFirst().group(2)).isEqualTo(holder);
+            assertThat(subscriber.reply()).endsWith(" " + holder);
+            assertThat(worker.reply()).endsWith(" " + holder);
+            cluster.start(holder);
+            cluster.awaitReady(holder);
+            ShardedCluster.until(
+                    holder + " serves",
+                    () -> cluster.host(holder).replicas().stream()
+                            .anyMatch(replica -> replica.shard() == HIGH && replica.isServing()));
+        }
+    }
+
     private Answer change(String line, @Nullable String secret, String body) throws IOException {
         Answer answer = cluster.call("a", line, secret, body);
         assertThat(answer.status()).as(answer.text()).isLessThan(300);
