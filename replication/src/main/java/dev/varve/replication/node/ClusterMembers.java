@@ -139,10 +139,7 @@ final class ClusterMembers {
         statuses.start();
         time.start();
         // Also without a probe, so that the first probe does not take a later lag for that of the start.
-        transport.repeat(
-                initialCatchUp::isComplete,
-                CATCH_UP_CHECK_MILLIS,
-                () -> transport.scheduleOnWorker(this::checkCatchUp, 0));
+        transport.repeatOnWorker(initialCatchUp::isComplete, CATCH_UP_CHECK_MILLIS, this::checkCatchUp);
     }
 
     /** Called when the members have changed. */

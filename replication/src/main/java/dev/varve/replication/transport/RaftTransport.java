@@ -36,6 +36,9 @@ public final class RaftTransport implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(RaftTransport.class);
 
+    /** The pause before a task is offered to overloaded workers again. */
+    private static final long OVERLOADED_MILLIS = 10;
+
     final Network network;
 
     /** The shard whose calls this transport makes and handles; null for the root. */
@@ -281,15 +284,20 @@ public final class RaftTransport implements AutoCloseable {
         schedule(() -> repeat(ended, pauseMillis, task), pauseMillis);
     }
 
+    /** Like {@link #repeat}, on a worker. A run is left out while the workers are overloaded. */
+    public void repeatOnWorker(BooleanSupplier ended, long pauseMillis, Runnable task) {
+        repeat(ended, pauseMillis, () -> workers().execute(ifOpen(task)));
+    }
+
     /**
-     * Runs a task on a worker after a delay. The task may wait for JRaft's lock. It is dropped if the node is
-     * overloaded or stopping.
+     * Runs a task on a worker after a delay. The task may wait for JRaft's lock. It runs later if the workers are
+     * overloaded, and is dropped only if the transport closes. A regular task needs {@link #repeatOnWorker}.
      */
     public void scheduleOnWorker(Runnable task, long delayMillis) {
         try {
             var _ = workers().schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
-            logger.debug("the transport is closed or overloaded; dropped a delayed task", e);
+            schedule(() -> scheduleOnWorker(task, 0), Math.max(delayMillis, OVERLOADED_MILLIS));
         }
     }
 

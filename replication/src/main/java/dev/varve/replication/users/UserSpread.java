@@ -58,7 +58,7 @@ public final class UserSpread {
 
     /** Starts to look for shards that lack the revision, until the transport is closed. */
     public void start(RaftTransport node) {
-        node.repeat(node::isClosed, LOOK_MILLIS, () -> node.scheduleOnWorker(this::look, 0));
+        node.repeatOnWorker(node::isClosed, LOOK_MILLIS, this::look);
     }
 
     /** Runs a task once all shards have a revision, or after a time. The other shards get it later. Never blocks. */

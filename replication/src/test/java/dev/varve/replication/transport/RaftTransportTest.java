@@ -15,6 +15,7 @@ import com.google.protobuf.ByteString;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.network.FaultProxy;
 import dev.varve.testkit.network.Framing;
+import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,8 +27,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -53,6 +56,32 @@ class RaftTransportTest {
 
         assertThat(Peers.call(client, "b", 42, LONG_MILLIS)).isEqualTo(42);
         assertThat(client.checkConnection(Peers.endpoint("b"))).isTrue();
+    }
+
+    @Test
+    void aTaskWaitsWhileTheWorkersAreOverloaded() throws Exception {
+        RaftTransport transport = peers.start("a");
+        CompletableFuture<Boolean> overloadEnds = new CompletableFuture<>();
+        CountDownLatch ran = new CountDownLatch(1);
+        try {
+            for (EventExecutor worker : transport.workers()) {
+                CountDownLatch busy = new CountDownLatch(1);
+                worker.execute(() -> {
+                    busy.countDown();
+                    overloadEnds.join();
+                });
+                busy.await();
+                assertThatThrownBy(
+                                () -> Stream.<Runnable>generate(() -> () -> {}).forEach(worker::execute))
+                        .isInstanceOf(RejectedExecutionException.class);
+            }
+
+            transport.scheduleOnWorker(ran::countDown, 0);
+        } finally {
+            overloadEnds.complete(true);
+        }
+
+        assertThat(ran.await(LONG_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
     }
 
     @Test
