@@ -1,10 +1,13 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +20,9 @@ final class LogPage implements LogReader {
 
     /** A page ends after this time, so that readers of rare changes share the threads fairly. */
     private static final long READ_NANOS_MAX = 20_000_000;
+
+    /** A larger record needs reserved memory. So it can only be the first one of a page. */
+    private static final int FREE_BYTES = 1 << 20;
 
     private static final int RECORD_BYTES = 40;
     private static final byte[] NOTHING = {};
@@ -44,8 +50,35 @@ final class LogPage implements LogReader {
         this.in = new BodyReader(bytes);
     }
 
-    /** Encodes the next records of a log. May wait for the disk. */
-    static byte[] encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
+    /**
+     * Passes the next page of a log on. May wait for the disk.
+     *
+     * @return false, with nothing read, if the tenant lacks the memory for the first record
+     */
+    static boolean send(
+            ShardLogs logs, Tenant tenant, LocalLog log, Interest interest, int bytesMax, Consumer<byte[]> out) {
+        FairBudget memory = logs.largeRecords;
+        long taken = Math.min(largeBytesAhead(log), memory.capacity());
+        if (taken > 0 && !memory.tryTake(tenant, taken)) {
+            return false;
+        }
+        try {
+            out.accept(encode(log, interest, bytesMax, logs::nanos));
+            return true;
+        } finally {
+            if (taken > 0) {
+                memory.release(tenant, taken);
+            }
+        }
+    }
+
+    /** Returns the size of the next record if it needs reserved memory, and otherwise 0. */
+    private static int largeBytesAhead(LocalLog log) {
+        int bytes = log.hasMore() ? log.bytesAhead() : 0;
+        return bytes > FREE_BYTES ? bytes : 0;
+    }
+
+    private static byte[] encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
         BodyWriter out = new BodyWriter(256);
         Encoder encoder = new Encoder(interest);
         long begin = ticker.getAsLong();
@@ -54,11 +87,12 @@ final class LogPage implements LogReader {
         long position;
         long part;
         long settled;
-        while (true) {
+        for (boolean first = true; ; first = false) {
             position = log.position();
             part = log.part();
             settled = log.settled();
-            if (ticker.getAsLong() - begin > READ_NANOS_MAX || !log.next(encoder)) {
+            boolean ends = !first && (ticker.getAsLong() - begin > READ_NANOS_MAX || largeBytesAhead(log) > 0);
+            if (ends || !log.next(encoder)) {
                 break;
             }
             byte[] changes = encoder.take();

@@ -69,10 +69,8 @@ final class PageCall implements AutoCloseable {
         Runnable read = () -> {
             try (LocalLog log = new LocalLog(logs, replica, keys, position, part)) {
                 log.refresh();
-                if (log.end() < 0) {
+                if (log.end() < 0 || !LogPage.send(logs, tenant, log, interest, bytesMax, reply::answer)) {
                     reply.refuse();
-                } else {
-                    reply.answer(LogPage.encode(log, interest, bytesMax, logs::nanos));
                 }
             }
         };

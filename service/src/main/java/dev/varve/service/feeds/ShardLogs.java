@@ -1,6 +1,7 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
@@ -35,6 +36,9 @@ public final class ShardLogs {
 
     /** The newest lineage of each shard that was read on this node. It holds for all replicas. */
     private final Map<Integer, Lineage> lineages = new ConcurrentHashMap<>();
+
+    /** The large records that are being read for other nodes. Each is in memory several times meanwhile. */
+    final FairBudget largeRecords = new FairBudget(16 << 20, 4 << 20);
 
     private volatile boolean sharded;
 
