@@ -190,10 +190,17 @@ abstract class RoutedRead {
             again(new ServiceException(ServiceException.Kind.NO_LEADER, "no node serves shard " + shard + " now"));
             return;
         }
+        Runnable free = reads.shards.router().readPlaces().tryTake(shard, caller.tenant(), question.length);
+        if (free == null) {
+            again(new ServiceException(
+                    ServiceException.Kind.OVERLOADED, "too many reads of this node wait for shard " + shard));
+            return;
+        }
+        var call = RemoteCall.send(reads, shard, node, MessageIds.SHARD_READ, question, terms.deadlineNanos())
+                .whenComplete((_, _) -> free.run());
         Executor suspended = request.suspend();
-        var _ = RemoteCall.send(reads, shard, node, MessageIds.SHARD_READ, question, terms.deadlineNanos())
-                .whenComplete((answer, failure) ->
-                        suspended.execute(() -> Reading.guarded(request, () -> arrived(answer, failure, shard, node))));
+        var _ = call.whenComplete((answer, failure) ->
+                suspended.execute(() -> Reading.guarded(request, () -> arrived(answer, failure, shard, node))));
     }
 
     private void arrived(ReadCodec.@Nullable Answer answer, @Nullable Throwable thrown, int shard, String node) {

@@ -23,15 +23,24 @@ final class LeaderCalls implements ShardCalls {
 
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
+    private static final ShardReply NO_PLACE = new ShardReply.Unavailable("too many reads of this node wait for it");
 
     private final Shards shards;
     private final ShardHost host;
     private final ShardLeaders leaders;
+    private final ReadPlaces readPlaces;
     private final Ticker ticker;
     private final ThreadShare runs;
 
     /** @param readThreads the size of the read pool. Runs take a quarter, so that their remote reads find threads */
-    LeaderCalls(Shards shards, ShardHost host, ShardLeaders leaders, Ticker ticker, int readThreads) {
+    LeaderCalls(
+            Shards shards,
+            ShardHost host,
+            ShardLeaders leaders,
+            ReadPlaces readPlaces,
+            Ticker ticker,
+            int readThreads) {
+        this.readPlaces = readPlaces;
         this.shards = shards;
         this.host = host;
         this.leaders = leaders;
@@ -101,14 +110,25 @@ final class LeaderCalls implements ShardCalls {
     }
 
     private void send(RaftTransport transport, String leader, ShardRequest request, Consumer<ShardReply> reply) {
+        byte[] body = ShardCodec.encode(request);
+        Runnable free =
+                request instanceof ShardRequest.Lock lock && lock.attempt().isRead()
+                        ? readPlaces.tryTake(transport.shard(), lock.tenant(), body.length)
+                        : () -> {};
+        if (free == null) {
+            reply.accept(NO_PLACE);
+            return;
+        }
         CallCallback callback = new CallCallback() {
             @Override
-            public void answered(byte[] body) {
-                end(decode(body, request));
+            public void answered(byte[] answer) {
+                free.run();
+                end(decode(answer, request));
             }
 
             @Override
             public void failed(boolean unsent, String why) {
+                free.run();
                 end(new ShardReply.Unavailable("its leader '" + leader + "' has not answered: " + why));
             }
 
@@ -119,7 +139,6 @@ final class LeaderCalls implements ShardCalls {
                 reply.accept(answer);
             }
         };
-        byte[] body = ShardCodec.encode(request);
         if (request.isUrgent()) {
             transport.callUrgently(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
         } else {
@@ -137,7 +156,7 @@ final class LeaderCalls implements ShardCalls {
 
     @Override
     public void later(Runnable task, long millis) {
-        host.transport(ShardHost.NODE).schedule(task, millis);
+        host.timers().schedule(task, millis);
     }
 
     @Override

@@ -41,6 +41,7 @@ public final class ShardRouter {
     private final Ticker ticker;
     private final ShardLeaders leaders;
     private final LeaderCalls calls;
+    private final ReadPlaces readPlaces = new ReadPlaces();
     private final HomeOrder order = new HomeOrder(this::shardWith);
     private final RootDrain<Write> drain;
     private final Map<Integer, Lane> lanes = new ConcurrentHashMap<>();
@@ -63,7 +64,7 @@ public final class ShardRouter {
         this.host = host;
         this.ticker = ticker;
         this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
-        this.calls = new LeaderCalls(shards, host, leaders, ticker, readThreads);
+        this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, readThreads);
         this.drain = new RootDrain<>(
                 () -> root().requests.router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), order::submit);
         host.findLeadersBy(this::knowsLeader);
@@ -94,7 +95,6 @@ public final class ShardRouter {
                 lane.applied.close();
             }
         });
-        drain.look(); // Its timer may have ended with a port.
     }
 
     private Root root() {
@@ -103,6 +103,11 @@ public final class ShardRouter {
 
     ShardCalls calls() {
         return calls;
+    }
+
+    /** Returns the places for the calls of this node's reads. */
+    public ReadPlaces readPlaces() {
+        return readPlaces;
     }
 
     // ---- Writes ----

@@ -379,6 +379,7 @@ public final class ClusterNode implements ServedStore {
             host.close(); // First, because the shards need the root.
             replica.close();
         } finally {
+            host.timers().close();
             closePort();
         }
     }

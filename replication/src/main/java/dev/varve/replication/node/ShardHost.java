@@ -8,6 +8,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.UserSpread;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -42,6 +43,7 @@ public final class ShardHost {
     private static final Logger logger = LoggerFactory.getLogger(ShardHost.class);
 
     private final NodeParts node;
+    private final Timers timers;
     private final ReplicaListeners listeners = new ReplicaListeners();
 
     /** Entries are added under the monitor, and removed under {@link #orders}. */
@@ -83,6 +85,7 @@ public final class ShardHost {
 
     ShardHost(NodeParts node) {
         this.node = node;
+        this.timers = new Timers(node.options().node());
     }
 
     /** Returns the name of this node. */
@@ -147,6 +150,11 @@ public final class ShardHost {
         return known != null
                 ? known
                 : open.callers.computeIfAbsent(shard, id -> open.transport.calling(Envelope.of(id)));
+    }
+
+    /** Returns the timers that end only with the node, and not with its port. */
+    public Timers timers() {
+        return timers;
     }
 
     /** Registers the handler for calls to this {@linkplain #NODE node itself}, as long as the node runs. */
