@@ -1,7 +1,7 @@
 package dev.varve.replication.transport;
 
-import org.jspecify.annotations.Nullable;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A received frame.
@@ -12,7 +12,12 @@ import java.nio.charset.StandardCharsets;
  * @param body the rest of the frame
  * @param envelope the addressee of a request on the connections of the shards; null for all other frames
  */
-record Frame(MessageKind kind, long call, int message, byte[] body, @Nullable Envelope envelope) {
+record Frame(
+        MessageKind kind,
+        long call,
+        int message,
+        byte[] body,
+        @Nullable Envelope envelope) {
 
     Frame(MessageKind kind, long call, int message, byte[] body) {
         this(kind, call, message, body, null);

@@ -1,6 +1,5 @@
 package dev.varve.replication.transport;
 
-import org.jspecify.annotations.Nullable;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
@@ -16,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The layout of a frame, little-endian.
@@ -64,7 +64,13 @@ final class FrameFormat {
     }
 
     /** Encodes a frame with a message of JRaft, and with its envelope if it has one. */
-    static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, Message message) {
+    static ByteBuf encode(
+            ByteBufAllocator allocator,
+            MessageKind kind,
+            long call,
+            @Nullable Envelope to,
+            int number,
+            Message message) {
         if (message instanceof AppendEntriesRequest append && append.getData().size() > COPIED_BYTES_MAX) {
             return encodeLarge(kind, call, to, number, append);
         }
@@ -83,7 +89,8 @@ final class FrameFormat {
     }
 
     /** Protocol Buffers take fields in any order, so the data of the entries can follow all others as they are. */
-    private static ByteBuf encodeLarge(MessageKind kind, long call, @Nullable Envelope to, int number, AppendEntriesRequest append) {
+    private static ByteBuf encodeLarge(
+            MessageKind kind, long call, @Nullable Envelope to, int number, AppendEntriesRequest append) {
         ByteBuffer data = append.getData().asReadOnlyByteBuffer();
         ByteArrayOutputStream head = new ByteArrayOutputStream();
         head.writeBytes(new byte[headBytes(to)]);
@@ -115,7 +122,8 @@ final class FrameFormat {
     }
 
     /** Encodes a frame with a message of our own, and with its envelope if it has one. */
-    static ByteBuf encode(ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, byte[] body) {
+    static ByteBuf encode(
+            ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, byte[] body) {
         ByteBuf frame = allocator.heapBuffer(headBytes(to) + body.length);
         frame.setBytes(headBytes(to), body);
         return finish(frame, kind, call, to, number, body.length);
@@ -151,7 +159,8 @@ final class FrameFormat {
     }
 
     /** Writes the header, except for the checksum. */
-    private static void header(ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
+    private static void header(
+            ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
         frame.setIntLE(0, headBytes(to) - LENGTH_BYTES + bodyBytes);
         frame.setLongLE(8, call);
         frame.setByte(16, kind.code());
@@ -163,7 +172,8 @@ final class FrameFormat {
         }
     }
 
-    private static ByteBuf finish(ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
+    private static ByteBuf finish(
+            ByteBuf frame, MessageKind kind, long call, @Nullable Envelope to, int number, int bodyBytes) {
         int length = headBytes(to) - LENGTH_BYTES + bodyBytes;
         header(frame, kind, call, to, number, bodyBytes);
         frame.setIntLE(4, Checksum.of(frame.array(), frame.arrayOffset() + 8, length - 4));

@@ -29,7 +29,15 @@ import org.jspecify.annotations.Nullable;
  * @param token empty if the nodes share no secret. Otherwise {@value ClusterSecret#BYTES} bytes: a random number from
  *     the caller, a proof from the callee
  */
-record Hello(int version, String cluster, String from, String to, String member, ByteString token, Spoken spoken, Lane lane) {
+record Hello(
+        int version,
+        String cluster,
+        String from,
+        String to,
+        String member,
+        ByteString token,
+        Spoken spoken,
+        Lane lane) {
 
     private static final String WITHOUT_CLUSTER = "' does not belong to a cluster yet";
 
@@ -111,7 +119,14 @@ record Hello(int version, String cluster, String from, String to, String member,
                 return new Hello(version, "", "", "", "", ByteString.EMPTY, Spoken.FIRST, Lane.ROOT);
             }
             Hello hello = new Hello(
-                    version, name(in), name(in), name(in), name(in), ByteString.copyFrom(bytes(in)), spoken(in), Lane.ROOT);
+                    version,
+                    name(in),
+                    name(in),
+                    name(in),
+                    name(in),
+                    ByteString.copyFrom(bytes(in)),
+                    spoken(in),
+                    Lane.ROOT);
             Lane lane = in.hasRemaining() ? Lane.of(in.get()) : Lane.ROOT;
             return lane == null ? null : hello.on(lane);
         } catch (BufferUnderflowException e) {

@@ -13,7 +13,6 @@ import com.alipay.sofa.jraft.util.Endpoint;
 import com.google.protobuf.Message;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
-import io.netty.util.concurrent.EventExecutor;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -179,12 +178,15 @@ public final class NettyRpcClient implements RpcClient {
         ByteBuf frame = FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT,
                 MessageKind.REQUEST,
-                sender.network.nextCall(), sender.envelope,
+                sender.network.nextCall(),
+                sender.envelope,
                 MessageNumbers.of(message),
                 message);
         RaftTransport.LargeMessages large = sender.largeMessages;
         if (frame.readableBytes() < large.bytesMin()) {
-            sender.send(link(endpoint), frame,
+            sender.send(
+                    link(endpoint),
+                    frame,
                     timeoutMillis,
                     isHeartbeat(message) ? new InOrder(callback, sender) : callback);
             return;

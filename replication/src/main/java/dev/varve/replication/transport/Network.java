@@ -1,11 +1,5 @@
 package dev.varve.replication.transport;
 
-import org.jspecify.annotations.Nullable;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ExecutorService;
-import java.util.Objects;
-import java.util.EnumMap;
-import java.util.Collection;
 import com.alipay.sofa.jraft.util.ThreadPoolUtil;
 import dev.varve.storage.io.Ticker;
 import io.netty.channel.EventLoop;
@@ -18,12 +12,18 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.EventExecutorGroup;
 import io.netty.util.concurrent.RejectedExecutionHandlers;
 import java.net.InetSocketAddress;
+import java.util.Collection;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The network of one node: its event loop, its workers, its links to each peer, and the server that other nodes call.

@@ -1,11 +1,11 @@
 package dev.varve.replication.transport;
 
-import io.netty.buffer.ByteBuf;
-import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
+import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.netty.bootstrap.Bootstrap;
+import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -289,7 +289,10 @@ final class PeerLink {
             this.decoder = decoder;
             TransportIdentity self = network.identity;
             this.greeting = new CallerGreeting(
-                    new Hello(self.cluster(), self.node(), peer).ofMember(self.member()).on(lane), network.security);
+                    new Hello(self.cluster(), self.node(), peer)
+                            .ofMember(self.member())
+                            .on(lane),
+                    network.security);
         }
 
         @Override
@@ -413,7 +416,10 @@ final class PeerLink {
         Call call = calls.remove(frame.call());
         if (call != null) {
             String why = peer + " refused the call: " + words;
-            finish(call, null, frame.message() == FrameFormat.NOT_TAKEN ? new NotSentException(why) : new RemotingException(why));
+            finish(
+                    call,
+                    null,
+                    frame.message() == FrameFormat.NOT_TAKEN ? new NotSentException(why) : new RemotingException(why));
         }
     }
 
@@ -496,7 +502,12 @@ final class PeerLink {
             pingedNanos = now;
             PingRequest ping = PingRequest.newBuilder().setSendTimestamp(0).build();
             ByteBuf frame = FrameFormat.encode(
-                    channel.alloc(), MessageKind.REQUEST, network.nextCall(), Envelope.NODE, MessageNumbers.of(ping), ping);
+                    channel.alloc(),
+                    MessageKind.REQUEST,
+                    network.nextCall(),
+                    Envelope.NODE,
+                    MessageNumbers.of(ping),
+                    ping);
             var _ = channel.writeAndFlush(frame, channel.voidPromise());
         }
     }

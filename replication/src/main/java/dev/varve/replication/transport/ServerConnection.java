@@ -1,8 +1,5 @@
 package dev.varve.replication.transport;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
-import java.util.HashMap;
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
@@ -17,9 +14,12 @@ import io.netty.util.concurrent.DefaultEventExecutor;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -193,7 +193,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void dispatch(Frame frame, Envelope envelope) {
         RaftTransport owner = network.shards.get(envelope.shard());
         if (owner == null || !envelope.equals(owner.envelope)) {
-            notTaken(frame, "it has no replica of shard " + envelope.shard() + (owner == null ? "" : " in epoch " + envelope.epoch()));
+            notTaken(
+                    frame,
+                    "it has no replica of shard " + envelope.shard()
+                            + (owner == null ? "" : " in epoch " + envelope.epoch()));
             return;
         }
         ShardCalls calls = shards.get(owner);
@@ -205,7 +208,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                 ? !owner.processors.isEmpty()
                 : owner.handlers.containsKey(frame.message());
         if (!handled) {
-            notTaken(frame, "shard " + envelope.shard() + " does not handle message number " + frame.message() + " now");
+            notTaken(
+                    frame, "shard " + envelope.shard() + " does not handle message number " + frame.message() + " now");
         } else if (!calls.hasRoom(frame.body().length, inProgressBytes)) {
             notTaken(frame, "too many calls for shard " + envelope.shard() + " are in progress");
         } else {
@@ -481,14 +485,16 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             }
             String known = peer;
             if (known != null) {
-                network.groupsOn(lane).forEach(each -> each.disconnectListeners.forEach(listener -> listener.accept(known)));
+                network.groupsOn(lane)
+                        .forEach(each -> each.disconnectListeners.forEach(listener -> listener.accept(known)));
             }
             // The listeners block: they wait for locks of JRaft and for its threads to end.
             String address = String.valueOf(channel.remoteAddress());
             if (lane == Lane.ROOT) {
                 ordered.execute(() -> server.tellListeners(this, address));
             } else {
-                List<CompletableFuture<Void>> ends = shards.values().stream().map(each -> each.end(address)).toList();
+                List<CompletableFuture<Void>> ends =
+                        shards.values().stream().map(each -> each.end(address)).toList();
                 ordered.execute(() -> ends.forEach(CompletableFuture::join));
             }
             if (before != null) {

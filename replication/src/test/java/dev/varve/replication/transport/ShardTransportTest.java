@@ -112,7 +112,8 @@ class ShardTransportTest {
         b.handle(root);
         b.serving(SEVEN).handle(seven);
 
-        assertThat(Peers.call(peers.client(a.serving(SEVEN)), "b", 70, PATIENT_MILLIS)).isEqualTo(70);
+        assertThat(Peers.call(peers.client(a.serving(SEVEN)), "b", 70, PATIENT_MILLIS))
+                .isEqualTo(70);
         assertThat(Peers.call(peers.client(a), "b", 1, PATIENT_MILLIS)).isEqualTo(1);
         assertThatThrownBy(() -> Peers.call(peers.client(a.serving(EIGHT)), "b", 80, PATIENT_MILLIS))
                 .hasMessageContaining("no replica of shard 8");
@@ -148,16 +149,18 @@ class ShardTransportTest {
         answering(b.serving(EIGHT), "eight");
         Outcome first = send(a.calling(SEVEN), 16 << 10, PATIENT_MILLIS);
 
-        assertThat(send(a.calling(SEVEN), 2048, PATIENT_MILLIS).get()).as("by bytes").startsWith("not taken");
+        assertThat(send(a.calling(SEVEN), 2048, PATIENT_MILLIS).get())
+                .as("by bytes")
+                .startsWith("not taken");
         for (int i = 1; i < SMALL.maxCallsInFlight(); i++) {
-            send(a.calling(SEVEN), 1, PATIENT_MILLIS);
+            var _ = send(a.calling(SEVEN), 1, PATIENT_MILLIS);
         }
         assertThat(call(a.calling(SEVEN))).startsWith("not taken").contains("too many calls for shard 7");
         assertThat(send(a.calling(EIGHT), 2048, PATIENT_MILLIS).get()).isEqualTo("eight to a");
 
         held.take().answer(new byte[0]);
         assertThat(first.get()).isEmpty();
-        send(a.calling(SEVEN), 2048, PATIENT_MILLIS);
+        var _ = send(a.calling(SEVEN), 2048, PATIENT_MILLIS);
         for (int i = 0; i < SMALL.maxCallsInFlight(); i++) {
             held.take();
         }
@@ -208,7 +211,8 @@ class ShardTransportTest {
             }
         });
         answering(b.serving(EIGHT), "eight");
-        CompletableFuture<Object> dropped = Peers.callAsync(peers.client(a.serving(SEVEN)), "b", Peers.ping(1), PATIENT_MILLIS);
+        CompletableFuture<Object> dropped =
+                Peers.callAsync(peers.client(a.serving(SEVEN)), "b", Peers.ping(1), PATIENT_MILLIS);
         Connection connection = seen.get();
         Set<Object> before = Peers.connections(b);
 
@@ -245,8 +249,10 @@ class ShardTransportTest {
         ByteString proof = secret.proof(ClusterSecret.Side.CALLER, calls, challenge, calls);
 
         assertThat(Hello.decode(calls.encode())).isEqualTo(calls);
-        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, calls, challenge, calls)).isTrue();
-        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, root, challenge, root)).isFalse();
+        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, calls, challenge, calls))
+                .isTrue();
+        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, root, challenge, root))
+                .isFalse();
     }
 
     @Test
@@ -281,7 +287,8 @@ class ShardTransportTest {
 
     @Test
     void onlyARequestMayHaveAnEnvelope() {
-        ByteBuf frame = FrameFormat.encode(UnpooledByteBufAllocator.DEFAULT, MessageKind.RESPONSE, 5, SEVEN, 86, new byte[0]);
+        ByteBuf frame =
+                FrameFormat.encode(UnpooledByteBufAllocator.DEFAULT, MessageKind.RESPONSE, 5, SEVEN, 86, new byte[0]);
 
         assertThatThrownBy(() -> decode(frame)).isInstanceOf(CorruptedFrameException.class);
     }

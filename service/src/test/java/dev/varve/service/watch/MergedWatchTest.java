@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
@@ -48,7 +49,7 @@ class MergedWatchTest {
         }
 
         void finish(long prepare) {
-            long decision = prepared.remove(prepare);
+            long decision = Objects.requireNonNull(prepared.remove(prepare));
             write(decision, decision);
         }
     }
@@ -100,7 +101,10 @@ class MergedWatchTest {
         }
 
         long settled(Shard shard) {
-            return merge.settled(shard.source, positions.get(shard.source), settled.get(shard.source));
+            return merge.settled(
+                    shard.source,
+                    Objects.requireNonNull(positions.get(shard.source)),
+                    Objects.requireNonNull(settled.get(shard.source)));
         }
 
         void run(RandomGenerator random) {
@@ -120,7 +124,7 @@ class MergedWatchTest {
         }
 
         void read(Shard shard, long end) {
-            long position = positions.get(shard.source);
+            long position = Objects.requireNonNull(positions.get(shard.source));
             Entry next = shard.log.stream()
                     .filter(entry -> entry.part.revision() > position)
                     .findFirst()

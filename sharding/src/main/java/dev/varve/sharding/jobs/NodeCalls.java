@@ -60,6 +60,7 @@ final class NodeCalls {
     }
 
     /** Starts an operation on a thread that may wait for the disk, or for the lock of a Raft node. */
+    @SuppressWarnings("FutureReturnValueIgnored") // The inner future is composed at once.
     <T> CompletableFuture<T> blocking(Supplier<CompletableFuture<T>> operation) {
         try {
             return CompletableFuture.supplyAsync(operation, blocking).thenCompose(Function.identity());

@@ -59,7 +59,7 @@ sealed interface Order {
                 .bytes();
     }
 
-    /** @param node the node that has got the order */
+    /** Decodes an order that this node has got. */
     static Order decode(String node, byte[] body) {
         BodyReader in = new BodyReader(body);
         int shard = in.i32();
