@@ -71,9 +71,10 @@ def bull_keys(queue):
 
 
 PROGRAMS = {program.name: program for program in [
+    # It pushes a job in a pipeline, but counts "stat:failed" and "stat:processed" in a transaction.
     Program("Sidekiq", "ruby/sidekiq_jobs.rb", has_worker=True, loses=Loses.FETCHED_JOBS, fetchers=10,
             keys="failed|processes|queue:default|queues$|retry|schedule|stat:",
-            boundaries=["queues", "stat:", "queue:default", "schedule"]),
+            boundaries=["stat:p", "queues", "queue:default", "schedule"]),
     # BRPOP names "celery", and then the same with "\x06\x16" and a priority.
     Program("Celery", "python/celery_jobs.py", has_worker=True, loses=Loses.FETCHED_JOBS, redelivery="1h",
             keys="_kombu|celery|unacked",
