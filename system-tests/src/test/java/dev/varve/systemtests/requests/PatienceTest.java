@@ -145,7 +145,10 @@ class PatienceTest {
         for (Wire wire : opened) {
             wire.close();
         }
-        servers.parallelStream().forEach(VarveServer::close);
+        servers.stream()
+                .map(each -> CompletableFuture.runAsync(each::close, Thread::startVirtualThread))
+                .toList()
+                .forEach(CompletableFuture::join);
     }
 
     private Wire connect(boolean redis) throws IOException {
@@ -201,6 +204,21 @@ class PatienceTest {
                 .collect(Collectors.joining("\n"));
     }
 
+    /** In any cluster, a jump of the clock is a time without a leader. A watch ends then, and its client continues. */
+    private void assertWatchShows(Client client, String key) throws IOException {
+        String lines = client.wire.watchUntil(key);
+        if (ShardLayout.IS_WANTED && lines.endsWith("{\"end\":{\"code\":\"no-leader\"}}\n")) {
+            String last = lines.replaceAll("(?s).*\"revision\":\"([^\"]*)\".*", "$1");
+            try (Wire next = connect(false)) {
+                next.resetOnClose();
+                Row again = new Row(client.row.need(), client.row.line() + "&after=" + last, "");
+                assertThat(next.call(again, INPUT, null).status()).isEqualTo(200);
+                lines = next.watchUntil(key);
+            }
+        }
+        assertThat(lines).contains(key);
+    }
+
     /** The next reply belongs to the next command. */
     private static void assertUsable(Client client) throws IOException {
         if (client.row.subscribes()) {
@@ -243,7 +261,7 @@ class PatienceTest {
         assertThat(blankLine.call("PING").text()).startsWith("+PONG");
         for (Client client : clients) {
             if (client.watches()) {
-                assertThat(client.wire.watchUntil("app/morning")).contains("app/morning");
+                assertWatchShows(client, "app/morning");
             } else if (client.row.isRedis() && !client.hasQuit()) {
                 assertUsable(client);
             } else {
@@ -349,8 +367,11 @@ class PatienceTest {
             LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
         }
 
-        // Only the watches, the other client and the request for the metric stay.
-        long staying = clients.stream().filter(Client::watches).count() + 2;
+        // Only the watches of a single server, the other client and the request for the metric stay.
+        long staying = (ShardLayout.IS_WANTED
+                        ? 0
+                        : clients.stream().filter(Client::watches).count())
+                + 2;
         for (int passes = 0; metric("varve_connections") > staying; passes++) {
             assertThat(passes)
                     .as("timeouts after which connections are still open")
@@ -362,7 +383,7 @@ class PatienceTest {
         for (Client client : clients) {
             if (client.watches()) {
                 other.call("SET", "app/later", "1");
-                assertThat(client.wire.watchUntil("app/later")).contains("app/later");
+                assertWatchShows(client, "app/later");
             } else {
                 assertThat(client.wire.rest())
                         .as("after %s", client.row)

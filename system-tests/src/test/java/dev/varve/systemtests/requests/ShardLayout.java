@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /**
  * Gives a new cluster of four nodes its shards. The first leader hands every second shard to the node that had none. So
@@ -25,6 +26,8 @@ final class ShardLayout {
 
     static final List<String> NAMES = List.of("n1", "n2", "n3", "n4");
 
+    private static final Pattern VOTER = Pattern.compile("\"voter\":true");
+
     private final int httpPort;
 
     private ShardLayout(int httpPort) {
@@ -34,6 +37,7 @@ final class ShardLayout {
     /** Returns the node that has the first, third and fifth shard, and the node that has the others. */
     static List<String> arrange(int httpPort, List<String> boundaries) throws IOException {
         ShardLayout layout = new ShardLayout(httpPort);
+        layout.await("GET /v1/cluster", text -> VOTER.matcher(text).results().count() == NAMES.size());
         List<Shard> shards = layout.run("enable?preview=true");
         Shard first = shards.getFirst();
         String from = Objects.requireNonNull(first.leader());
