@@ -223,7 +223,7 @@ class NodeResourcesTest {
         long before = busy.stats().flushes();
 
         put(busy, 0, 3200, 2);
-        await("its flushes", () -> busy.stats().memtables() == 1);
+        await("its flushes", () -> busy.stats().memtables() == 1 && busy.stats().flushes() - before >= 3);
 
         assertThat(busy.stats().flushes() - before).isBetween(3L, 4L);
     }
@@ -232,9 +232,12 @@ class NodeResourcesTest {
     void writersWaitWhileTheNodesMemtablesAreFullButTheRootDoesNot() {
         List<Store> stores = openFirst(6);
         heldThreads = "varve-flusher";
+        stores.stream()
+                .skip(1)
+                .forEach(store -> put(store, 0, 450, 1)); // So no writer can end before the others begin.
         List<Thread> writers = stores.stream()
                 .skip(1)
-                .map(store -> Thread.ofPlatform().daemon().start(() -> put(store, 0, 1500, 1)))
+                .map(store -> Thread.ofPlatform().daemon().start(() -> put(store, 450, 1500, 1)))
                 .toList();
 
         await("two flushes run", () -> held.get() == 2);

@@ -186,9 +186,8 @@ public final class Log implements Closeable {
         int frames = record.frames();
         long time = clock.stamp(record, record.writes() == 0);
         ByteBuffer payload = record.payload();
-        long last = RevisionFrame.begins(payload)
-                ? FrameCursor.trusted(payload).lastRevision(revision - 1)
-                : revision - 1 + record.writes();
+        boolean stamped = RevisionFrame.begins(payload);
+        long last = stamped ? FrameCursor.trusted(payload).lastRevision(revision - 1) : revision - 1 + record.writes();
         LogState next = new LogState(index, term, last + 1, time);
         long position =
                 writer.append(RecordType.WRITES, index, term, time, revision, payload, record.frames(), record.claim());
@@ -196,7 +195,7 @@ public final class Log implements Closeable {
         if (record.frames() > frames) { // Otherwise the time may have jumped since this write got its own.
             clock.jumpLogged();
         }
-        write.placed(position, index, Math.max(revision, last), time);
+        write.placed(position, index, stamped ? Math.max(revision, last) : revision, time);
     }
 
     /** Records an appended entry. If that fails, so does the log: the next entry would get the same index. */

@@ -52,6 +52,9 @@ class CodesTest {
         assertThat(FrameKind.OPAQUE).isEqualTo((byte) 0x85);
         assertThat(FrameKind.PART).isEqualTo((byte) 0x86);
         assertThat(FrameKind.COMMIT).isEqualTo((byte) 0x87);
+        assertThat(FrameKind.REVISION).isEqualTo((byte) 0x88);
+        assertThat(FrameKind.COMMIT_REVISION).isEqualTo((byte) 0x89);
+        assertThat(FrameKind.SPLIT).isEqualTo((byte) 0x8a);
         assertThat(FrameKind.REQUEST).isEqualTo((byte) 0x06);
         assertThat(FrameKind.MESSAGE).isEqualTo((byte) 0x07);
     }
@@ -60,8 +63,8 @@ class CodesTest {
     void aKindWithTheHighBitIsUnsupportedUnlessItIsApplied() {
         assertThat(IntStream.range(0, 256).filter(kind -> FrameKind.isUnsupported((byte) kind)))
                 .containsExactlyElementsOf(IntStream.range(0x80, 0x100)
-                        .filter(kind ->
-                                !List.of(0x81, 0x82, 0x83, 0x85, 0x86, 0x87).contains(kind))
+                        .filter(kind -> !List.of(0x81, 0x82, 0x83, 0x85, 0x86, 0x87, 0x88, 0x89, 0x8a)
+                                .contains(kind))
                         .boxed()
                         .toList());
     }
