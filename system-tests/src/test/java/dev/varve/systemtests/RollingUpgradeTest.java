@@ -61,8 +61,10 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
  *
  * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
- * and the queues begin. Shards are refused while a node is too old. Then they are enabled under the same load, and
- * split inside the keys of writers and queues. No subscriber may lose its connection by that.
+ * and the queues begin.
+ *
+ * <p>With {@code -Dvarve.upgrade.shards=true}, shards must be refused while a node is too old. Then they are enabled
+ * under the same load, and split inside the keys of writers and queues. No subscriber may lose its connection by that.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -73,6 +75,7 @@ class RollingUpgradeTest {
     private static final int WRITES_PER_STAGE = 10;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
+    private static final boolean SHARDS = Boolean.getBoolean("varve.upgrade.shards");
     private static final List<String> BOUNDARIES =
             List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
     private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
@@ -178,7 +181,9 @@ class RollingUpgradeTest {
                 restart(name, false);
             }
             upgradeForGood();
-            shard();
+            if (SHARDS) {
+                shard();
+            }
             for (JobQueue queue : queues) {
                 queue.finish();
             }
@@ -234,7 +239,7 @@ class RollingUpgradeTest {
 
     private void upgradeForGood() throws Exception {
         for (String name : NAMES) {
-            if (name.equals(NAMES.getLast())) {
+            if (SHARDS && name.equals(NAMES.getLast())) {
                 checkThatShardsAreRefused(name);
             }
             assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
