@@ -26,8 +26,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+@Timeout(60)
 class ImporterTest {
 
     @TempDir
@@ -142,6 +144,7 @@ class ImporterTest {
             batches.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
             answer(exchange, 200, "{\"revision\":\"7-" + batches.size() + "\",\"results\":[{}]}");
         });
+        server.setExecutor(Thread::startVirtualThread); // The source is read only while other requests are answered.
         server.start();
         try (VarveClient client = VarveClient.connect(
                         "http://127.0.0.1:" + server.getAddress().getPort());
