@@ -110,6 +110,22 @@ class SmallDiskTest {
         }
     }
 
+    @Test
+    void aFullDiskIsKnownBeforeTheAllocatorHasLookedAtIt() {
+        try (Store store = open()) {
+            store.put(key(0), new byte[1]);
+        }
+        machine.files().setCapacityBytes(machine.files().disk().usedBytes() + (8 << 10));
+        machine.files().faults().failFrom(call -> call.thread().equals("varve-allocator"), 1, FaultPlan::diskFull);
+        try (Store store = open()) {
+            int keys = 1;
+            while (isPut(store, keys, 10_000)) {
+                keys++;
+            }
+            assertThat(store.health().state()).isEqualTo(Health.State.DISK_FULL);
+        }
+    }
+
     /** As on a file system that never overwrites in place: there preallocating reserves nothing. */
     @Test
     void aWriteOfTheLogThatLacksSpaceIsRepeatedWhenThereIsSome() {

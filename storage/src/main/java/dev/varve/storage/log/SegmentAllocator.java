@@ -125,6 +125,11 @@ final class SegmentAllocator implements AutoCloseable {
      */
     void start(boolean replaces) {
         this.replaces = replaces;
+        try {
+            measure(segments.bytes()); // The first writes may come before the thread runs, and must keep the reserve.
+        } catch (IOException e) {
+            logger.debug("cannot measure the free space", e); // The allocator's thread reports the cause.
+        }
         thread.start();
     }
 
@@ -436,21 +441,30 @@ final class SegmentAllocator implements AutoCloseable {
     private Fresh create(int needed, long stored, boolean asSpare) throws IOException {
         Fresh ready = unregistered;
         if (ready == null || ready.capacity() < needed) {
-            disk.stores(segments.bytes()); // Also while the store is alone, since others may join.
-            DiskShare now = share(stored, freeBytes());
+            DiskShare now = measure(stored);
+            int size = now.next(needed, replaces ? now.freeBytes() : now.room());
             lock.lock();
             try {
-                space = now;
-                making = asSpare; // Not earlier: the former state counts the last segment as free space.
+                // Not earlier: the former state counts the last segment as free space, and an attempt that finds no
+                // space must not hide space that returns meanwhile.
+                making = asSpare;
             } finally {
                 lock.unlock();
             }
-            ready = prepare(now.next(needed, replaces ? now.freeBytes() : now.room()));
+            ready = prepare(size);
             unregistered = ready;
         }
         registry.segmentCreated(ready.id());
         unregistered = null;
         return ready;
+    }
+
+    /** Asks the file system, and keeps the result as {@link #space}. */
+    private DiskShare measure(long stored) throws IOException {
+        disk.stores(segments.bytes()); // Also while the store is alone, since others may join.
+        DiskShare now = share(stored, freeBytes());
+        space = now;
+        return now;
     }
 
     /** True if a file is ready that could not be recorded. Called by the creating thread. */
