@@ -28,12 +28,19 @@ final class Admission {
             return false;
         } else if (commands == 0 && nodeBytes() == 0) {
             byteBudget.charge(tenant, command.sizeBytes);
-        } else if (!byteBudget.tryTake(tenant, command.sizeBytes)) {
+        } else if (!tryTakeBytes(command)) {
             commandBudget.release(tenant, 1);
             return false;
         }
         count(command);
         return true;
+    }
+
+    /** A spanning write may hold the whole budget in its home. So its locks on the same node may overdraw it. */
+    private boolean tryTakeBytes(PendingCommand command) {
+        return (command.role != null && command.role.servesAttempt())
+                ? byteBudget.tryOverdraw(command.tenant(), command.sizeBytes, node.commandBytesMax)
+                : byteBudget.tryTake(command.tenant(), command.sizeBytes);
     }
 
     /** Admits a command that no limit may refuse. */

@@ -59,7 +59,7 @@ public final class ShardLeader {
     final WriteSequencer.Steps steps;
     final ShardCalls calls;
 
-    /** The threads for the runs of spanning writes. They wait for reads, which need other threads of the pool. */
+    /** The share of the {@linkplain ShardCalls#waitingThreads waiting threads} for the runs of spanning writes. */
     final ThreadShare runs;
 
     private final Group group;

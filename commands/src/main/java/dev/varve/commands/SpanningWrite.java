@@ -201,7 +201,7 @@ final class SpanningWrite implements Role {
 
     @Override
     public Executor threads(Executor pool) {
-        return task -> leader.runs.execute(pool, task);
+        return task -> leader.runs.execute(leader.calls.waitingThreads(), task);
     }
 
     @Override

@@ -29,6 +29,7 @@ import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiPredicate;
@@ -107,6 +108,9 @@ final class SimulatedShards {
     private final boolean stalls;
 
     long nanos;
+
+    /** The number of tasks that have been given to the threads for waiting. */
+    int waitingTasks;
 
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::nanos).thenComparingLong(Event::number));
@@ -398,6 +402,14 @@ final class SimulatedShards {
         @Override
         public long nanos() {
             return nanos;
+        }
+
+        @Override
+        public Executor waitingThreads() {
+            return task -> {
+                waitingTasks++;
+                soon(task);
+            };
         }
 
         @Override

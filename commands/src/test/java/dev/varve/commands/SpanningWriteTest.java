@@ -18,6 +18,7 @@ import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.time.Duration;
@@ -251,6 +252,30 @@ class SpanningWriteTest {
         assertThat(written.failure).isNull();
         assertThat(copied.failure).isNull();
         assertThat(List.of(keys(2), keys(3))).containsExactly(List.of("i", "j"), List.of("q"));
+    }
+
+    @Test
+    void aWriteThatFillsTheBudgetForCommandsGetsItsLocksOnTheSameNode() {
+        int budget = SimulatedStore.BATCH_BYTES_MAX;
+        cluster = new SimulatedShards(1, null);
+        cluster.memory = new SequencerMemory(leader(0).store, new SequencerLimits(100, budget, 100, 1000));
+        cluster.splitAt("h", "p");
+        Write batch = new Write();
+        for (String letter : List.of("a", "i", "q", "r")) {
+            batch.put(bytes(letter.repeat(100)), new byte[budget / 4 - 100 - StoreOptions.CHANGE_BYTES]);
+        }
+
+        assertThat(write(batch).failure).isNull();
+        assertThat(List.of(keys(1).size(), keys(2).size(), keys(3).size())).containsExactly(1, 1, 2);
+    }
+
+    @Test
+    void onlyARunThatMayWaitForOtherShardsLeavesTheReadPool() {
+        assertThat(run("a", view -> fill(view, "b", 100, 10)).failure).isNull();
+        assertThat(cluster.waitingTasks).isZero();
+
+        assertThat(run("a", view -> view.get(bytes("q"))).failure).isNull();
+        assertThat(cluster.waitingTasks).isPositive();
     }
 
     @Test

@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -60,6 +61,10 @@ public final class VarveServer implements AutoCloseable {
     private final ServerOptions options;
     private final ServedStore served;
     private final ExecutorService reads;
+
+    /** The threads for reads and writes that wait for other shards. Their users limit their number. */
+    private final ExecutorService shardWaits;
+
     private final Scripts scripts;
     private final ClientPorts ports;
     private final CertificateWatch certificates;
@@ -70,6 +75,7 @@ public final class VarveServer implements AutoCloseable {
             ServerOptions options,
             ServedStore served,
             ExecutorService reads,
+            ExecutorService shardWaits,
             Scripts scripts,
             ClientPorts ports,
             CertificateWatch certificates,
@@ -77,6 +83,7 @@ public final class VarveServer implements AutoCloseable {
         this.options = options;
         this.served = served;
         this.reads = reads;
+        this.shardWaits = shardWaits;
         this.scripts = scripts;
         this.ports = ports;
         this.certificates = certificates;
@@ -126,17 +133,18 @@ public final class VarveServer implements AutoCloseable {
         ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
         ThreadShare share = new ThreadShare(options.readThreads());
         Executor sharedReads = task -> share.execute(reads, task);
+        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait"));
         ClientPorts ports = null;
         ServedStore served = null;
         try {
-            ReadPool pool = new ReadPool(sharedReads, options.maxQueuedReads());
+            ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
             ports = new ClientPorts(options, environment, pool, redis, certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            Consumer<ShardHost> shards =
-                    host -> Shards.install(host, ofStore, sharedReads, options.readThreads(), journal.events());
+            Consumer<ShardHost> shards = host ->
+                    Shards.install(host, ofStore, sharedReads, options.readThreads(), shardWaits, journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
@@ -147,12 +155,13 @@ public final class VarveServer implements AutoCloseable {
                     "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));
             ports.serve(served, journal, secret, gauges);
             WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
-            return new VarveServer(options, served, reads, redis, ports, certificates, warmUp);
+            return new VarveServer(options, served, reads, shardWaits, redis, ports, certificates, warmUp);
         } catch (Throwable e) {
             if (ports != null) {
                 ports.close();
             }
             reads.shutdown();
+            shardWaits.shutdown();
             certificates.close();
             if (served != null) {
                 served.close();
@@ -253,9 +262,11 @@ public final class VarveServer implements AutoCloseable {
         served.stepAside();
         ports.loops().drain(options.timeouts().shutdown().toNanos());
         reads.shutdown();
+        shardWaits.shutdown();
         ports.close();
         scripts.stop();
-        awaitReads();
+        await(reads);
+        await(shardWaits);
         served.close();
         certificates.close();
         if (warmUp != null) {
@@ -263,9 +274,9 @@ public final class VarveServer implements AutoCloseable {
         }
     }
 
-    private void awaitReads() {
+    private void await(ExecutorService threads) {
         try {
-            if (!reads.awaitTermination(options.timeouts().shutdown().toMillis(), TimeUnit.MILLISECONDS)) {
+            if (!threads.awaitTermination(options.timeouts().shutdown().toMillis(), TimeUnit.MILLISECONDS)) {
                 logger.warn("Closing the store although some reads have not finished");
             }
         } catch (InterruptedException e) {

@@ -3,11 +3,16 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.replication.transport.CallHandler;
+import dev.varve.replication.transport.RaftTransport;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
+import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -49,6 +54,10 @@ class ShardedFeedsTest {
 
     private static final int LOW = 1;
     private static final int HIGH = 2;
+
+    /** The message that asks for a page of a log. */
+    private static final int PAGE = 105;
+
     private static final Pattern PUT = Pattern.compile("\"key\":\"([^\"]*)\",\"value\":\"([^\"]*)\"");
 
     private final ShardDisks disks = new ShardDisks();
@@ -481,6 +490,30 @@ class ShardedFeedsTest {
         assertThat(narrow.get(1).write()).contains("free");
         disks.release();
         assertThat(wide.write()).contains("held");
+    }
+
+    @Test
+    @Order(7)
+    void aSubscriberIsClosedIfTheReplicasConfirmTheirLeaderAndSendNoPages() throws Exception {
+        requireShards();
+        RedisSocket subscriber = subscriber(cluster.without(HIGH), "SUBSCRIBE k/z");
+        Field handlers = RaftTransport.class.getDeclaredField("handlers");
+        handlers.setAccessible(true);
+        Map<RaftTransport, CallHandler> usual = new HashMap<>();
+        for (String node : cluster.nodesOf(HIGH)) {
+            RaftTransport transport =
+                    Objects.requireNonNull(cluster.host(node).replica(HIGH)).transport();
+            usual.put(transport, (CallHandler) ((Map<?, ?>) handlers.get(transport)).get(PAGE));
+        }
+        byte[] refusal = new byte[1 + Long.BYTES + Integer.BYTES];
+        refusal[0] = 1;
+        try {
+            usual.keySet().forEach(transport -> transport.handle(PAGE, (_, _, reply) -> reply.answer(refusal)));
+
+            assertThatThrownBy(subscriber::reply).isInstanceOfAny(EOFException.class, SocketException.class);
+        } finally {
+            usual.forEach((transport, handler) -> transport.handle(PAGE, handler));
+        }
     }
 
     @Test

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.Sender;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -12,6 +13,10 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.transport.CallCallback;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.net.Services;
 import dev.varve.server.resp.RedisSocket;
@@ -105,11 +110,7 @@ class ShardedReadsTest {
                         cluster.move(last, cluster.nodesOf(last).getFirst(), cluster.without(last));
                         return null;
                     });
-            for (var step = entries.step(); step != RangeEntries.Step.END; step = entries.step()) {
-                if (step == RangeEntries.Step.STRING) {
-                    early.add(new String(entries.key(), ISO_8859_1));
-                }
-            }
+            early.addAll(keysOf(entries));
         }
     }
 
@@ -164,6 +165,106 @@ class ShardedReadsTest {
         }
         assertThat(paged).isEqualTo(KEYS);
         assertThat(scanned).isEqualTo(KEYS);
+    }
+
+    /** This test changes the nodes of a shard, so it follows those that rely on them. */
+    @Test
+    @Order(Integer.MAX_VALUE - 1)
+    void aRangeOutlastsTheMoveOfItsReplica() {
+        int shard = cluster.shardOf("a");
+        String spare = cluster.without(shard);
+        ShardedCluster.until("no snapshot is open", () -> snapshots(shard) == 0);
+        RangeEntries lent = rangeOfA(spare);
+        String source = cluster.nodesOf(shard).stream()
+                .filter(node -> snapshots(node, shard) > 0)
+                .findFirst()
+                .orElseThrow();
+        RangeEntries local = rangeOfA(source);
+        ShardReplica moved = Objects.requireNonNull(cluster.host(source).replica(shard));
+
+        cluster.move(shard, source, spare);
+        ShardedCluster.until("the delete has been ordered", () -> {
+            Runnable hold = moved.tryHold();
+            if (hold != null) {
+                hold.run();
+            }
+            return hold == null;
+        });
+
+        assertThat(keysOf(get(source, "/v1/keys"))).isEqualTo(KEYS);
+        assertThat(stream(local)).containsExactly("a");
+        assertThat(stream(lent)).containsExactly("a");
+        assertThat(cluster.without(shard)).isEqualTo(source);
+    }
+
+    @Test
+    void aLentSnapshotLastsOnlyAsLongAsItsReader() {
+        int shard = cluster.shardOf("a");
+        String node = cluster.without(shard);
+        RangeEntries older = rangeOfA(node);
+
+        ShardedCluster.until("a replica has lent a snapshot", () -> borrowAndForget(node, shard));
+        ShardedCluster.until("only the snapshot of the range is open", () -> snapshots(shard) <= 1);
+
+        assertThat(stream(older)).containsExactly("a");
+    }
+
+    /** Asks for a snapshot of the key a, as a node does that dies afterwards. */
+    private boolean borrowAndForget(String node, int shard) {
+        Sender sender = caller(node).sender();
+        BodyWriter question = new BodyWriter(128).text(sender.user()).i64(sender.usersRevision());
+        question.i64(sender.secretId()).i64(0).u8(0).i64(5000).i32(0);
+        question.u8(4).i32(1).u8(1).longBytes(bytes("a")).u8(1).longBytes(bytes("b"));
+        question.u8(0).i64(-1).i64(0);
+        CompletableFuture<Boolean> isLent = new CompletableFuture<>();
+        CallCallback callback = new CallCallback() {
+            @Override
+            public void answered(byte[] body) {
+                isLent.complete(body[0] == 1);
+            }
+
+            @Override
+            public void failed(boolean unsent, String why) {
+                isLent.complete(false);
+            }
+        };
+        String leader = cluster.leader(shard);
+        cluster.host(node).transport(shard).call(leader, MessageIds.SHARD_READ, question.bytes(), 5000, callback);
+        return isLent.join();
+    }
+
+    private RangeEntries rangeOfA(String node) {
+        Reader reader = new Reader();
+        service(node).range(caller(node), RangeQuery.prefix(bytes("a")), terms(node), reader);
+        return unchecked(() -> reader.entries.get(30, TimeUnit.SECONDS));
+    }
+
+    /** Returns the keys of a range, and closes it. */
+    private static List<String> stream(RangeEntries entries) {
+        try (entries) {
+            return keysOf(entries);
+        }
+    }
+
+    private static List<String> keysOf(RangeEntries entries) {
+        List<String> keys = new ArrayList<>();
+        for (var step = entries.step(); step != RangeEntries.Step.END; step = entries.step()) {
+            if (step == RangeEntries.Step.STRING) {
+                keys.add(new String(entries.key(), ISO_8859_1));
+            }
+        }
+        return keys;
+    }
+
+    private long snapshots(int shard) {
+        return cluster.nodes().stream()
+                .mapToLong(node -> snapshots(node, shard))
+                .sum();
+    }
+
+    private long snapshots(String node, int shard) {
+        ShardReplica replica = cluster.host(node).replica(shard);
+        return replica == null ? 0 : replica.store().state().sizes().snapshots();
     }
 
     /** The last test, since the node stays dead. */

@@ -43,6 +43,9 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
     /** The newest one is first. */
     private final List<Local> opened = new ArrayList<>(0);
 
+    /** They keep the replicas of the snapshots from being deleted. */
+    private final List<Runnable> holds = new ArrayList<>(0);
+
     /** Where the rows of a key are read; empty for the leader. */
     private final Map<byte[], Optional<Local>> sources = new TreeMap<>(Arrays::compareUnsigned);
 
@@ -101,12 +104,14 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
         if (head == null || replica == null || !reaches(replica, head.revision())) {
             return Optional.empty();
         }
-        Local local = opened.stream()
+        return opened.stream()
                 .filter(each -> each.replica.equals(replica) && each.snapshot.revision() >= head.revision())
                 .findFirst()
-                .orElseGet(() -> open(replica));
-        Stored own = local.keys.find(key, false);
-        return own != null && own.revision() == head.revision() ? Optional.of(local) : Optional.empty();
+                .or(() -> open(replica))
+                .filter(local -> {
+                    Stored own = local.keys.find(key, false);
+                    return own != null && own.revision() == head.revision();
+                });
     }
 
     private boolean reaches(ShardReplica replica, long revision) {
@@ -118,14 +123,20 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
         return reached.join();
     }
 
-    private Local open(ShardReplica replica) {
+    private Optional<Local> open(ShardReplica replica) {
+        Runnable hold = replica.tryHold();
+        if (hold == null) {
+            return Optional.empty();
+        }
+        holds.add(hold);
         Snapshot snapshot = replica.store().reader().snapshot((_, _, _) -> false); // The leader has judged the key.
         opened.addFirst(new Local(replica, snapshot, StoredKeys.of(snapshot)));
-        return opened.getFirst();
+        return Optional.of(opened.getFirst());
     }
 
     @Override
     public void close() {
         opened.forEach(local -> local.snapshot.close());
+        holds.forEach(Runnable::run);
     }
 }

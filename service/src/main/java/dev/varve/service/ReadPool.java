@@ -15,26 +15,39 @@ import org.jspecify.annotations.Nullable;
 public final class ReadPool {
 
     private final Executor threads;
+    private final Executor waiting;
     private final FairBudget queued;
 
     /**
      * A pool on threads that somebody else starts and stops.
      *
      * @param threads takes any amount of work until it is shut down
+     * @param waiting starts each task at once, on other threads. Such tasks wait for other nodes
      * @param queuedMax new work of one tenant that may wait at once
      */
-    public ReadPool(Executor threads, int queuedMax) {
-        this(threads, new FairBudget(queuedMax, queuedMax / 4));
+    public ReadPool(Executor threads, Executor waiting, int queuedMax) {
+        this(threads, waiting, new FairBudget(queuedMax, queuedMax / 4));
     }
 
-    private ReadPool(Executor threads, FairBudget queued) {
+    /** A pool for a store without shards. */
+    public ReadPool(Executor threads, int queuedMax) {
+        this(threads, threads, queuedMax);
+    }
+
+    private ReadPool(Executor threads, Executor waiting, FairBudget queued) {
         this.threads = threads;
+        this.waiting = waiting;
         this.queued = queued;
     }
 
     /** Returns this pool for work that may use only a share of its threads; for null, the whole pool. */
     ReadPool within(@Nullable ThreadShare share) {
-        return share == null ? this : new ReadPool(work -> share.execute(threads, work), queued);
+        return share == null ? this : new ReadPool(work -> share.execute(threads, work), waiting, queued);
+    }
+
+    /** Returns a pool with the same queue for work that waits for other nodes. It uses no thread of this pool. */
+    ReadPool forWaiting(ThreadShare share) {
+        return new ReadPool(waiting, waiting, queued).within(share);
     }
 
     /** Runs new work, unless too much waits already or the server closes: then returns false. */

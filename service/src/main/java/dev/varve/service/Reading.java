@@ -220,6 +220,15 @@ final class Reading implements ReadRequest {
         return replica.overdue().snapshot(store, terms.consistency());
     }
 
+    /** Keeps the replica of a shard from being deleted, until the result is run. */
+    Runnable hold() {
+        Runnable hold = shard == null ? () -> {} : shard.tryHold();
+        if (hold == null) {
+            throw new StoreException(StoreException.Kind.NO_LEADER, "the replica has moved to another node; try again");
+        }
+        return hold;
+    }
+
     /** Returns the time on the ticker. */
     long nanos() {
         return store.state().environment().ticker().nanos();

@@ -40,11 +40,13 @@ final class RemoteCall implements CallCallback {
         return call.result;
     }
 
-    /** Ends the lease of a snapshot. Any replica answers that at once, also for a lease that it does not know. */
-    static CompletableFuture<ReadCodec.Answer> release(ShardReads reads, int shard, String node, long lease) {
+    /** Renews or ends the lease of a snapshot. Any replica answers that at once, also if it knows no such lease. */
+    static CompletableFuture<ReadCodec.Answer> lease(
+            ShardReads reads, int shard, String node, long lease, boolean ends) {
         RemoteCall call = new RemoteCall(reads, shard, node, reads.nanos());
-        byte[] body = new BodyWriter(Long.BYTES).i64(lease).bytes();
-        reads.shards.host().transport(shard).call(node, MessageIds.SHARD_RELEASE, body, PROBE_MILLIS, call);
+        byte[] body =
+                ReadCodec.flag(new BodyWriter(Long.BYTES + 1).i64(lease), ends).bytes();
+        reads.shards.host().transport(shard).call(node, MessageIds.SHARD_LEASE, body, PROBE_MILLIS, call);
         return call.result;
     }
 
@@ -76,7 +78,7 @@ final class RemoteCall implements CallCallback {
 
     private void probe() {
         if (!result.isDone()) {
-            var _ = release(reads, shard, node, Leases.NONE).whenComplete((_, failure) -> {
+            var _ = lease(reads, shard, node, Leases.NONE, false).whenComplete((_, failure) -> {
                 if (failure == null) {
                     reads.later(this::probe, PATIENCE_MILLIS);
                 } else {

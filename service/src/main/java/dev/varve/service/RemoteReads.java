@@ -8,6 +8,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallHandler;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the reads that other nodes send to the replicas of this one, with the rights of their users. Thread-safe. */
@@ -15,6 +16,9 @@ final class RemoteReads implements ShardHost.Listener {
 
     /** The snapshots that one tenant may have open through other nodes. */
     private static final int SNAPSHOTS_MAX = 4096;
+
+    /** A lease outlasts some lost renewals. It ends soon if its release is lost, or the node of its reader is gone. */
+    private static final long LEASE_NANOS = TimeUnit.MILLISECONDS.toNanos(5 * RemoteSnapshot.RENEW_MILLIS);
 
     private record Lent(ShardSnapshot snapshot, Tenant tenant) {}
 
@@ -40,7 +44,7 @@ final class RemoteReads implements ShardHost.Listener {
         if (replica.shard() != 0) {
             replica.transport().handle(MessageIds.SHARD_READ, (_, body, reply) -> read(replica, body, reply));
             replica.transport().handle(MessageIds.SHARD_PAGE, (_, body, reply) -> page(replica, body, reply));
-            replica.transport().handle(MessageIds.SHARD_RELEASE, (_, body, reply) -> release(body, reply));
+            replica.transport().handle(MessageIds.SHARD_LEASE, (_, body, reply) -> lease(body, reply));
         }
     }
 
@@ -96,7 +100,7 @@ final class RemoteReads implements ShardHost.Listener {
 
     // ---- Snapshots for other nodes ----
 
-    /** Keeps a snapshot for another node, as long as the store would keep it for a local reader. Returns the lease. */
+    /** Keeps a snapshot for another node, as long as that node renews the lease. Returns the lease. */
     long lend(ShardSnapshot snapshot, Tenant tenant) {
         if (!places.tryTake(tenant, 1)) {
             snapshot.close();
@@ -109,8 +113,7 @@ final class RemoteReads implements ShardHost.Listener {
     }
 
     private long leaseEndNanos() {
-        return reads.nanos()
-                + reads.served.replica().store().options().snapshotAge().toNanos();
+        return reads.nanos() + LEASE_NANOS;
     }
 
     private void page(ShardReplica replica, byte[] body, CallHandler.Reply reply) {
@@ -128,9 +131,12 @@ final class RemoteReads implements ShardHost.Listener {
         }
     }
 
-    private void release(byte[] body, CallHandler.Reply reply) {
-        Lent found = lent.remove(new BodyReader(body).i64());
-        if (found != null) {
+    private void lease(byte[] body, CallHandler.Reply reply) {
+        BodyReader in = new BodyReader(body);
+        long lease = in.i64();
+        boolean ends = ReadCodec.flag(in);
+        Lent found = ends ? lent.remove(lease) : lent.renew(lease, leaseEndNanos());
+        if (ends && found != null) {
             end(found);
         }
         reply.answer(ReadCodec.done(0, 0, 0).bytes());

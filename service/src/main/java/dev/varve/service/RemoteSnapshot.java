@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class RemoteSnapshot implements StoredKeys {
 
+    /** The lease is renewed at this interval. */
+    static final long RENEW_MILLIS = 4000;
+
     /** A page takes no further entry beyond this size. */
     private static final int PAGE_BYTES = 128 << 10;
 
@@ -54,6 +57,7 @@ final class RemoteSnapshot implements StoredKeys {
     private final int shard;
     private final String node;
     private final long lease;
+    private volatile boolean released;
 
     RemoteSnapshot(ShardReads reads, int shard, String node, long lease) {
         this.reads = reads;
@@ -62,9 +66,22 @@ final class RemoteSnapshot implements StoredKeys {
         this.lease = lease;
     }
 
+    /** Renews the lease from now on, until {@link #release}. Never blocks. */
+    void keep() {
+        reads.later(
+                () -> {
+                    if (!released) {
+                        var _ = RemoteCall.lease(reads, shard, node, lease, false);
+                        keep();
+                    }
+                },
+                RENEW_MILLIS);
+    }
+
     /** Lets the other node close the snapshot. If the message is lost, the lease expires. Never blocks. */
     void release() {
-        var _ = RemoteCall.release(reads, shard, node, lease);
+        released = true;
+        var _ = RemoteCall.lease(reads, shard, node, lease, true);
     }
 
     @Override

@@ -38,7 +38,7 @@ public final class ShardReads {
     final Shards shards;
     final ReadPool pool;
 
-    /** The threads for work that waits for another node. That node needs a thread for it, and may wait for this one. */
+    /** The threads for work that waits for another node. That node needs its pool for it, and may wait for ours. */
     final ReadPool waiting;
 
     final KeyCounter counter;
@@ -65,7 +65,7 @@ public final class ShardReads {
         this.served = served;
         this.shards = Shards.of(served);
         this.pool = pool;
-        this.waiting = pool.within(new ThreadShare(Math.max(1, threads / 4)));
+        this.waiting = pool.forWaiting(new ThreadShare(Math.max(1, threads / 4)));
         this.counter = new KeyCounter(pool, served::nanos);
         this.memory = memory;
     }

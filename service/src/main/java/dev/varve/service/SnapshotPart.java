@@ -50,6 +50,16 @@ final class SnapshotPart extends ShardPart<ShardSnapshot> {
     }
 
     private void open(Reading reading) {
+        Runnable hold = reading.hold();
+        try {
+            open(reading, hold);
+        } catch (RuntimeException | Error e) {
+            hold.run();
+            throw e;
+        }
+    }
+
+    private void open(Reading reading, Runnable hold) {
         long settled = reading.settledRevision();
         var _ = reading.mark();
         Snapshot snapshot = reading.snapshot();
@@ -60,7 +70,10 @@ final class SnapshotPart extends ShardPart<ShardSnapshot> {
             complete(new ShardSnapshot(
                     ranges,
                     StoredKeys.of(snapshot),
-                    snapshot::close,
+                    () -> {
+                        snapshot.close();
+                        hold.run();
+                    },
                     metPrepared || reading.isStale() ? settled : snapshot.revision(),
                     metPrepared,
                     reading.lag,
@@ -91,6 +104,7 @@ final class SnapshotPart extends ShardPart<ShardSnapshot> {
     @Override
     ShardSnapshot read(BodyReader in, int shard, String node) {
         RemoteSnapshot remote = new RemoteSnapshot(reads, shard, node, in.i64());
+        remote.keep();
         return new ShardSnapshot(
                 ranges, remote, remote::release, in.i64(), ReadCodec.flag(in), in.i64(), in.i64(), reads.nanos());
     }

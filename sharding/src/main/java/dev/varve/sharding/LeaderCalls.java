@@ -13,6 +13,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.io.Ticker;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
 /** Carries the messages of locks and outcomes between the {@link ShardLeader}s of all nodes. Thread-safe. */
@@ -30,16 +31,19 @@ final class LeaderCalls implements ShardCalls {
     private final ShardLeaders leaders;
     private final ReadPlaces readPlaces;
     private final Ticker ticker;
+    private final Executor waitingThreads;
     private final ThreadShare runs;
 
-    /** @param readThreads the size of the read pool. Runs take a quarter, so that their remote reads find threads */
+    /** @param readThreads the size of the read pool. Runs get a quarter as many of the waiting threads */
     LeaderCalls(
             Shards shards,
             ShardHost host,
             ShardLeaders leaders,
             ReadPlaces readPlaces,
             Ticker ticker,
+            Executor waitingThreads,
             int readThreads) {
+        this.waitingThreads = waitingThreads;
         this.readPlaces = readPlaces;
         this.shards = shards;
         this.host = host;
@@ -157,6 +161,11 @@ final class LeaderCalls implements ShardCalls {
     @Override
     public void later(Runnable task, long millis) {
         host.timers().schedule(task, millis);
+    }
+
+    @Override
+    public Executor waitingThreads() {
+        return waitingThreads;
     }
 
     @Override

@@ -9,11 +9,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Limits the calls that the reads of this node have under way to each shard. A callee takes only so many calls and
  * bytes of one node, whoever has caused them. So the slow reads of one user could otherwise keep out all other reads,
- * and the forwarded writes. Thread-safe.
+ * and the locks of spanning writes. Thread-safe.
  */
 public final class ReadPlaces {
 
-    /** With the reserve and a router's forwarded commands, this stays below the 1,024 calls that a callee takes. */
+    /** With the reserve, this stays far below the 1,024 calls that a callee takes. */
     static final int PLACES = 256;
 
     /** A call takes a further place for each so many bytes. */

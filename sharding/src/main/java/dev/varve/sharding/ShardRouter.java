@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -59,12 +60,12 @@ public final class ShardRouter {
     private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {}
 
     /** Must be called before the first replica starts. */
-    ShardRouter(Shards shards, ShardHost host, Ticker ticker, int readThreads) {
+    ShardRouter(Shards shards, ShardHost host, Ticker ticker, Executor waitingThreads, int readThreads) {
         this.shards = shards;
         this.host = host;
         this.ticker = ticker;
         this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
-        this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, readThreads);
+        this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, waitingThreads, readThreads);
         this.drain = new RootDrain<>(
                 () -> root().requests.router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), order::submit);
         host.findLeadersBy(this::knowsLeader);

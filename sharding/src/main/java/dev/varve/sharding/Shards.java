@@ -32,9 +32,16 @@ public final class Shards {
         this.admin = ShardAdmin.ofSingleServer();
     }
 
-    private Shards(ShardHost host, Environment environment, Executor blocking, int threads, JobListener listener) {
+    private Shards(
+            ShardHost host,
+            Environment environment,
+            Executor blocking,
+            int threads,
+            Executor waiting,
+            JobListener listener) {
         keeper.follow(host);
-        this.node = new Node(host, environment, blocking, new ShardRouter(this, host, environment.ticker(), threads));
+        ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
+        this.node = new Node(host, environment, blocking, router);
         this.admin = ShardAdmin.start(host, keeper, environment, blocking, listener);
     }
 
@@ -43,17 +50,24 @@ public final class Shards {
      *
      * @param blocking runs tasks that may wait for the disk
      * @param threads how many threads {@code blocking} has
+     * @param waiting starts each task at once, on a thread that {@code blocking} does not need. Such tasks wait for
+     *     other nodes
      */
     public static Shards install(
-            ShardHost host, Environment environment, Executor blocking, int threads, JobListener listener) {
-        Shards shards = new Shards(host, environment, blocking, threads, listener);
+            ShardHost host,
+            Environment environment,
+            Executor blocking,
+            int threads,
+            Executor waiting,
+            JobListener listener) {
+        Shards shards = new Shards(host, environment, blocking, threads, waiting, listener);
         host.attach(shards);
         return shards;
     }
 
-    /** Like the other method, for an executor of unknown size. Spanning writes then run one at a time. */
+    /** Like the other method, for an executor without a limit. Spanning writes then run one at a time. */
     public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
-        return install(host, environment, blocking, 1, listener);
+        return install(host, environment, blocking, 1, blocking, listener);
     }
 
     /** Returns what was {@linkplain #install installed} on a node. That of a single server is never sharded. */

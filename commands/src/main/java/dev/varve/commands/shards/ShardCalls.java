@@ -1,6 +1,7 @@
 package dev.varve.commands.shards;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,9 @@ public interface ShardCalls {
 
     /** Returns a clock that measures durations. */
     long nanos();
+
+    /** Returns the threads that may {@link #await}. They are not those of the read pool, which the replies need. */
+    Executor waitingThreads();
 
     /** Waits for a result that a reply or a timer will bring. A simulation lets its time pass meanwhile. */
     default <T> T await(CompletableFuture<T> result) {

@@ -78,6 +78,14 @@ public abstract class Forwarding implements CommandRouter.Ways {
                 arrival.lost(unsent, why);
             }
 
+            // The command fails, since a later one of its connection may have passed it.
+            @Override
+            public void busy(String why) {
+                arrival.answered(new Outcome.Failed(new StoreException(
+                        StoreException.Kind.OVERLOADED,
+                        "the leader is overloaded (" + why + "); nothing was written. Try again later")));
+            }
+
             @Override
             public boolean isStillAwaited() {
                 return arrival.advances();

@@ -142,6 +142,7 @@ public final class GroupRequests {
                 transport::schedule,
                 decoder,
                 node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);
+        transport.limitApart(MessageIds.FORWARD);
         transport.handle(MessageIds.FORWARD, forwarded::asked);
         transport.handle(MessageIds.PROGRESS, forwarded::askedForProgress);
     }

@@ -34,6 +34,7 @@ public final class LevelRaising {
     private final KnownMembers known;
     private final JoinAdmission admission;
     private final LevelRequests requests;
+    private final IntSupplier level;
     private final int highest;
     private final Row row;
 
@@ -59,6 +60,7 @@ public final class LevelRaising {
         this.transport = transport;
         this.known = known;
         this.admission = admission;
+        this.level = level;
         this.highest = highest;
         this.row = row;
         this.requests = new LevelRequests(transport, level, highest, leader, this::raise);
@@ -67,6 +69,17 @@ public final class LevelRaising {
     /** See {@link LevelRequests#require}. */
     public void require(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         requests.require(wanted, timeoutMillis, callback);
+    }
+
+    /** Finds out whether the cluster has a level or could get it, and changes nothing. Any member may call this. */
+    public void check(int wanted, Consumer<@Nullable StoreException> callback) {
+        if (wanted <= level.getAsInt()) {
+            callback.accept(null);
+        } else if (wanted > highest) {
+            callback.accept(forbidden(wanted, "node '" + transport.identity().node() + "'", highest));
+        } else {
+            askMembers(wanted, callback);
+        }
     }
 
     /** Returns the error for a level that some nodes cannot read. */
@@ -106,6 +119,21 @@ public final class LevelRaising {
                     Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written"));
             return;
         }
+        Consumer<@Nullable StoreException> done = failure -> {
+            admission.resume();
+            callback.accept(failure);
+        };
+        askMembers(wanted, refusal -> {
+            if (refusal == null) {
+                row.write(wanted, done);
+            } else {
+                done.accept(refusal);
+            }
+        });
+    }
+
+    /** The callback receives null if all members can read a level, or why they cannot. */
+    private void askMembers(int wanted, Consumer<@Nullable StoreException> callback) {
         Set<String> members = new TreeSet<>(known.members().voters());
         members.addAll(known.members().learners());
         Set<String> unable = new ConcurrentSkipListSet<>();
@@ -113,7 +141,7 @@ public final class LevelRaising {
         AtomicInteger open = new AtomicInteger(1 + members.size());
         Runnable answered = () -> {
             if (open.decrementAndGet() == 0) {
-                decide(wanted, unable, forbidden.get(), callback);
+                callback.accept(unable.isEmpty() ? null : refusal(wanted, unable, forbidden.get()));
             }
         };
         for (String member : members) {
@@ -151,21 +179,7 @@ public final class LevelRaising {
         answered.run();
     }
 
-    private void decide(
-            int wanted,
-            Set<String> unable,
-            @Nullable StoreException forbidden,
-            Consumer<@Nullable StoreException> callback) {
-        Consumer<@Nullable StoreException> done = failure -> {
-            admission.resume();
-            callback.accept(failure);
-        };
-        if (unable.isEmpty()) {
-            row.write(wanted, done);
-        } else if (forbidden != null) {
-            done.accept(forbidden);
-        } else {
-            done.accept(refusal(wanted, "node '" + String.join("', '", unable) + "'"));
-        }
+    private static StoreException refusal(int wanted, Set<String> unable, @Nullable StoreException forbidden) {
+        return forbidden != null ? forbidden : refusal(wanted, "node '" + String.join("', '", unable) + "'");
     }
 }

@@ -82,8 +82,8 @@ public final class MessageIds {
     /** Asks for entries of a snapshot that such a read has opened. */
     public static final int SHARD_PAGE = 101;
 
-    /** Releases such a snapshot. */
-    public static final int SHARD_RELEASE = 102;
+    /** Renews or ends the lease of such a snapshot. */
+    public static final int SHARD_LEASE = 102;
 
     /** Asks a replica of a shard to compare its group. */
     public static final int SHARD_COMPARE = 108;

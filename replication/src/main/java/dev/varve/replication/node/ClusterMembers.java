@@ -185,6 +185,11 @@ final class ClusterMembers {
         levels.require(level, left(deadlineNanos).getAsLong(), callback);
     }
 
+    /** See {@link LevelRaising#check}. */
+    void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
+        levels.check(level, callback);
+    }
+
     private LongSupplier left(long deadlineNanos) {
         return () -> TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos());
     }

@@ -81,6 +81,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final RaftTransport transport;
     private final Role role;
     private final Events events = new Events();
+    private final ReplicaHolds holds = new ReplicaHolds();
     private final ChildLink link;
     private final RevisionWaits revisions;
     private final AppliedQuestions applied;
@@ -468,6 +469,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     public boolean isServing() {
         return retirement == null
                 && !closed
+                && !holds.isLeaving()
                 && !isEmpty()
                 && raft.failure() == null
                 && raft.leader() != null
@@ -475,6 +477,16 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 && fetcher.progress() == null
                 && peers.known().isMember()
                 && hasUsers();
+    }
+
+    @Override
+    public @Nullable Runnable tryHold() {
+        return holds.tryHold();
+    }
+
+    /** See {@link ReplicaHolds#leave}. Reads get as long as the store keeps a snapshot. */
+    boolean leave() {
+        return holds.leave(node.environment().ticker().nanos(), store.options().snapshotAge());
     }
 
     @Override

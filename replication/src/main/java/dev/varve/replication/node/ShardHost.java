@@ -203,6 +203,16 @@ public final class ShardHost {
         return replica != null && replica.members().isAdmitting();
     }
 
+    /** Finds out whether the cluster has a level or could get it, and changes nothing. The callback gets null if so. */
+    public void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
+        RootReplica replica = rootReplica();
+        if (replica == null) {
+            callback.accept(new StoreException(Kind.NO_LEADER, "node '" + node() + "' is starting or stopping"));
+        } else {
+            replica.members().checkLevel(level, callback);
+        }
+    }
+
     /** Returns whether this node has or had a replica of a shard. If so, no split links one. Waits for the disk. */
     public boolean isLinked(int shard) throws IOException {
         return node.directories().wasLinked(shard);
@@ -260,7 +270,8 @@ public final class ShardHost {
 
     /**
      * Closes a replica and deletes its files, if this node has one. The caller must know from the shard's leader that
-     * the member is not in the group. After a crash the replica is whole or gone. Never blocks.
+     * the member is not in the group. The order fails, and must be repeated, while reads
+     * {@linkplain ShardReplica#tryHold hold} the replica. After a crash the replica is whole or gone. Never blocks.
      *
      * @param member the member that the caller means, as in the {@link #report}. Another one is not deleted
      * @param callback receives null once the node has no replica of the shard, or why it may still have one
@@ -272,6 +283,12 @@ public final class ShardHost {
                 return;
             }
             requireDeletable(shard, hosted, member);
+            HostedReplica replica = hosted.replica();
+            if (replica != null && !replica.leave()) {
+                throw new StoreException(
+                        Kind.OVERLOADED,
+                        "node '" + node() + "' keeps its replica of shard " + shard + " until its reads have ended");
+            }
             try {
                 hosted.close();
                 requireDeletable(shard, hosted, member); // A store that was being opened has shown its member.

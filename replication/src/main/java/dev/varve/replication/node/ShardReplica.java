@@ -33,9 +33,17 @@ public interface ShardReplica extends Replica {
 
     /**
      * Returns whether reads should go to this replica. They should not while it is being fetched, is no member, knows
-     * no leader, or lacks its users.
+     * no leader, lacks its users, or is about to be deleted.
      */
     boolean isServing();
+
+    /**
+     * Delays the deletion of this replica for a read that cannot go on in another one.
+     *
+     * @return what ends the hold, or null if the replica is about to be deleted
+     */
+    @Nullable
+    Runnable tryHold();
 
     /** Returns the revision that a node's root must have before a client sees what is visible here now. */
     long usersRevision();

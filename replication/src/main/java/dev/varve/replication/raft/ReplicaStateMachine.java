@@ -12,6 +12,7 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SplitMark;
@@ -102,6 +103,10 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 long revision = state.visibleRevision() + 1;
                 LogEntry entry = RaftEntries.writes(index, committed.getTerm(), revision, committed.getData());
                 long position = storage.position(index);
+                int level = ClusterLevel.setIn(entry.payload());
+                if (level != 0) {
+                    onceThereIsSpace(() -> state.noteLevel(level));
+                }
                 if (SplitMark.isIn(entry.payload())) {
                     onceThereIsSpace(() -> state.apply(entry, position));
                 } else {
@@ -150,12 +155,12 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         }
     }
 
-    /** Returns whether a split waits for disk space. No entry is applied meanwhile. */
+    /** Returns whether a split or a new level waits for disk space. No entry is applied meanwhile. */
     boolean waitsForSpace() {
         return waitsForSpace;
     }
 
-    /** A step of a split, which can be repeated. */
+    /** A step that can be repeated. */
     private interface Step {
         void run() throws IOException;
     }
@@ -171,7 +176,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                     throw e;
                 }
                 if (!logged) {
-                    logger.warn("the disk is full; the split continues when there is space: {}", e.getMessage());
+                    logger.warn("the disk is full; the next entry is applied when there is space: {}", e.getMessage());
                 }
                 waitsForSpace = true;
                 storage.awaitSpace(e);

@@ -15,6 +15,14 @@ public interface CallCallback {
      */
     void failed(boolean unsent, String why);
 
+    /**
+     * The call of a shard was not taken, because too many calls are in progress. The peer may have taken a later call,
+     * so a repetition would change the order.
+     */
+    default void busy(String why) {
+        failed(true, why);
+    }
+
     /** Returns whether the call goes on although its time has passed. Asked on the event loop, again and again. */
     default boolean isStillAwaited() {
         return false;

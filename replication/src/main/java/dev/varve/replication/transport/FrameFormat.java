@@ -51,6 +51,9 @@ final class FrameFormat {
     /** Stands for the message in a failure, if no handler has seen the call. */
     static final int NOT_TAKEN = 1;
 
+    /** Like {@link #NOT_TAKEN}, if the reason is a limit. */
+    static final int BUSY = 2;
+
     private static final int MAX_FAILURE_BYTES = 2048;
 
     /** Larger entries are not copied into their frame. */
@@ -156,6 +159,11 @@ final class FrameFormat {
     /** Encodes the failure of a call that no handler has seen, so that the caller may repeat it elsewhere. */
     static ByteBuf encodeNotTaken(ByteBufAllocator allocator, long call, String words) {
         return encode(allocator, MessageKind.FAILURE, call, NOT_TAKEN, words.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Encodes the failure of a call that exceeds a limit. No handler has seen it. */
+    static ByteBuf encodeBusy(ByteBufAllocator allocator, long call, String words) {
+        return encode(allocator, MessageKind.FAILURE, call, BUSY, words.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Writes the header, except for the checksum. */

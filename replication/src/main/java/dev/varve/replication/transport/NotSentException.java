@@ -7,7 +7,15 @@ final class NotSentException extends RemotingException {
 
     private static final long serialVersionUID = 1L;
 
+    /** See {@link CallCallback#busy}. */
+    final boolean isBusy;
+
     NotSentException(String message) {
+        this(message, false);
+    }
+
+    NotSentException(String message, boolean isBusy) {
         super(message);
+        this.isBusy = isBusy;
     }
 }

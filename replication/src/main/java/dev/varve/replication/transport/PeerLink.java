@@ -131,7 +131,8 @@ final class PeerLink {
         if (reserved.incrementAndGet() > most) {
             release();
             throw new NotSentException(
-                    most + " calls to " + peer + " wait for an answer, which is the limit (maxCallsInFlight)");
+                    most + " calls to " + peer + " wait for an answer, which is the limit (maxCallsInFlight)",
+                    lane != Lane.ROOT);
         }
     }
 
@@ -416,10 +417,9 @@ final class PeerLink {
         Call call = calls.remove(frame.call());
         if (call != null) {
             String why = peer + " refused the call: " + words;
-            finish(
-                    call,
-                    null,
-                    frame.message() == FrameFormat.NOT_TAKEN ? new NotSentException(why) : new RemotingException(why));
+            boolean isBusy = frame.message() == FrameFormat.BUSY;
+            boolean isUnsent = isBusy || frame.message() == FrameFormat.NOT_TAKEN;
+            finish(call, null, isUnsent ? new NotSentException(why, isBusy) : new RemotingException(why));
         }
     }
 

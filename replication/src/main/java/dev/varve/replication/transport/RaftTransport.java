@@ -56,6 +56,9 @@ public final class RaftTransport implements AutoCloseable {
     final List<Consumer<String>> disconnectListeners = new CopyOnWriteArrayList<>();
     final List<ConnectionClosedEventListener> closedListeners = new CopyOnWriteArrayList<>();
     volatile LargeMessages largeMessages = new LargeMessages(Long.MAX_VALUE, bytes -> {});
+    /** See {@link #limitApart}; -1 for no message. */
+    volatile int limitedApart = -1;
+
     private final boolean ownsNetwork;
     private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -161,6 +164,11 @@ public final class RaftTransport implements AutoCloseable {
         handlers.put(number, handler);
     }
 
+    /** Gives one message of a shard its own limits, so that other calls cannot keep it out. */
+    public void limitApart(int number) {
+        limitedApart = number;
+    }
+
     /** Registers one of JRaft's processors, and tells it of closed connections if it listens for them. */
     public void handle(RpcProcessor<?> processor) {
         if (processor instanceof ConnectionClosedEventListener listener) {
@@ -202,19 +210,25 @@ public final class RaftTransport implements AutoCloseable {
                     if (answer instanceof byte[] bytes) {
                         callback.answered(bytes);
                     } else {
-                        callback.failed(
-                                failure instanceof NotSentException,
-                                failure == null ? "no answer" : String.valueOf(failure.getMessage()));
+                        fail(callback, failure);
                     }
                 }
             });
         } catch (NotSentException e) {
-            String words = String.valueOf(e.getMessage());
             try {
-                workers().execute(() -> callback.failed(true, words));
+                workers().execute(() -> fail(callback, e));
             } catch (RejectedExecutionException stopped) {
-                callback.failed(true, words);
+                fail(callback, e);
             }
+        }
+    }
+
+    private static void fail(CallCallback callback, @Nullable Throwable failure) {
+        String why = failure == null ? "no answer" : String.valueOf(failure.getMessage());
+        if (failure instanceof NotSentException refusal && refusal.isBusy) {
+            callback.busy(why);
+        } else {
+            callback.failed(failure instanceof NotSentException, why);
         }
     }
 

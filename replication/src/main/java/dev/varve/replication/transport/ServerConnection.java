@@ -207,15 +207,18 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         boolean handled = frame.message() < MessageNumbers.FIRST_OWN
                 ? !owner.processors.isEmpty()
                 : owner.handlers.containsKey(frame.message());
+        ShardCalls.Load load = calls.loadOf(frame.message());
         if (!handled) {
             notTaken(
                     frame, "shard " + envelope.shard() + " does not handle message number " + frame.message() + " now");
-        } else if (!calls.hasRoom(frame.body().length, inProgressBytes)) {
-            notTaken(frame, "too many calls for shard " + envelope.shard() + " are in progress");
+        } else if (!load.hasRoom(frame.body().length, inProgressBytes)) {
+            String words = "too many calls for shard " + envelope.shard() + " are in progress";
+            write(FrameFormat.encodeBusy(channel.alloc(), frame.call(), words));
         } else {
             Answer answer = new Answer(frame.call(), frame.body().length, calls);
             answer.owner = owner;
-            calls.began(answer.requestBytes);
+            answer.load = load;
+            load.began(answer.requestBytes);
             dispatch(frame, answer);
         }
     }
@@ -312,6 +315,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         /** The transport that handles the call. Confined to the event loop. */
         private @Nullable RaftTransport owner;
 
+        /** What the call of a shard counts against. Confined to the event loop. */
+        private ShardCalls.@Nullable Load load;
+
         /** Null for a call of the root. */
         private final @Nullable ShardCalls shard;
 
@@ -395,8 +401,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void send(ByteBuf frame, Answer answer) {
         inProgress.remove(answer);
         inProgressBytes -= answer.requestBytes;
-        if (answer.shard != null) {
-            answer.shard.ended(answer.requestBytes);
+        if (answer.load != null) {
+            answer.load.ended(answer.requestBytes);
         }
         write(frame);
     }

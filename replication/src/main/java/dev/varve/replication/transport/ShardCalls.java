@@ -28,8 +28,8 @@ final class ShardCalls implements Connection {
     private final RaftTransport owner;
     private final Runnable failAll;
     private final Map<String, Object> attributes = new ConcurrentHashMap<>();
-    private int calls;
-    private long bytes;
+    private final Load usual = new Load();
+    private final Load apart = new Load();
 
     /** @param failAll fails the calls in progress; called on any thread */
     ShardCalls(RaftTransport owner, Runnable failAll) {
@@ -38,26 +38,37 @@ final class ShardCalls implements Connection {
         this.ordered = new OrderedTasks(owner.network::runForShard);
     }
 
-    /**
-     * Returns whether a further request is within the limits.
-     *
-     * @param allBytes the size of the requests of all shards that are in progress on the connection
-     */
-    boolean hasRoom(int requestBytes, long allBytes) {
-        TransportOptions limits = owner.network.options;
-        long bytesMax = limits.maxPendingBytes();
-        return calls < limits.maxCallsInFlight()
-                && (requestBytes <= SMALL_BYTES || (bytes < bytesMax && allBytes < BYTES_FACTOR * bytesMax));
+    /** Returns what a request counts against. */
+    Load loadOf(int message) {
+        return message == owner.limitedApart ? apart : usual;
     }
 
-    void began(int requestBytes) {
-        calls++;
-        bytes += requestBytes;
-    }
+    /** Requests in progress that share their limits. */
+    final class Load {
+        private int calls;
+        private long bytes;
 
-    void ended(int requestBytes) {
-        calls--;
-        bytes -= requestBytes;
+        /**
+         * Returns whether a further request is within the limits.
+         *
+         * @param allBytes the size of the requests of all shards that are in progress on the connection
+         */
+        boolean hasRoom(int requestBytes, long allBytes) {
+            TransportOptions limits = owner.network.options;
+            long bytesMax = limits.maxPendingBytes();
+            return calls < limits.maxCallsInFlight()
+                    && (requestBytes <= SMALL_BYTES || (bytes < bytesMax && allBytes < BYTES_FACTOR * bytesMax));
+        }
+
+        void began(int requestBytes) {
+            calls++;
+            bytes += requestBytes;
+        }
+
+        void ended(int requestBytes) {
+            calls--;
+            bytes -= requestBytes;
+        }
     }
 
     /** Tells JRaft that the connection has ended. The result completes when no request is processed any more. */

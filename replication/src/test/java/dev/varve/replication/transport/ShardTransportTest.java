@@ -11,6 +11,13 @@ import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.google.protobuf.ByteString;
+import dev.varve.commands.Command;
+import dev.varve.commands.Outcome.Failed;
+import dev.varve.replication.group.CommandRouter;
+import dev.varve.replication.group.Forwarding;
+import dev.varve.replication.messages.Commands;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.storage.StoreException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.UnpooledByteBufAllocator;
@@ -21,7 +28,9 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -164,6 +173,58 @@ class ShardTransportTest {
         for (int i = 0; i < SMALL.maxCallsInFlight(); i++) {
             held.take();
         }
+    }
+
+    /** Forwards all commands to b. */
+    private static final class ToB extends Forwarding {
+        ToB(RaftTransport transport) {
+            super(transport, 1024);
+        }
+
+        @Override
+        public String leader() {
+            return "b";
+        }
+
+        @Override
+        public boolean leadsHere() {
+            return false;
+        }
+
+        @Override
+        public void decide(Command command, long deadlineNanos, Consumer<dev.varve.commands.Outcome> callback) {
+            throw new AssertionError("a does not lead");
+        }
+
+        @Override
+        public boolean reportsProgress(String leader) {
+            return false;
+        }
+    }
+
+    @Test
+    void otherCallsKeepNoWriteOutAndASurplusWriteIsNotRepeatedBehindLaterOnes() throws Exception {
+        RaftTransport a = peers.start("a", SMALL).calling(SEVEN);
+        RaftTransport seven = holding(peers.start("b", SMALL).serving(SEVEN));
+        Semaphore writes = new Semaphore(0);
+        seven.limitApart(MessageIds.FORWARD);
+        seven.handle(MessageIds.FORWARD, (from, body, reply) -> writes.release());
+        for (int i = 0; i < SMALL.maxCallsInFlight(); i++) {
+            var _ = send(a, 1, PATIENT_MILLIS);
+            var _ = held.take();
+        }
+        CommandRouter router = new CommandRouter(new ToB(a), () -> 0, 1, 1 << 30, new CommandRouter.Room(() -> true));
+        CompletableFuture<StoreException> surplus = new CompletableFuture<>();
+        Command write = Commands.put(new byte[1], new byte[1]);
+        long deadlineNanos = SECONDS.toNanos(600);
+
+        for (int i = 0; i < SMALL.maxCallsInFlight(); i++) {
+            router.submit(write, deadlineNanos, _ -> {});
+        }
+        router.submit(write, deadlineNanos, outcome -> surplus.complete(((Failed) outcome).failure()));
+
+        assertThat(surplus.get(10, SECONDS).kind()).isEqualTo(StoreException.Kind.OVERLOADED);
+        assertThat(writes.tryAcquire(SMALL.maxCallsInFlight(), 10, SECONDS)).isTrue();
     }
 
     @Test

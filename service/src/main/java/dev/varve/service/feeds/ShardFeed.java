@@ -37,6 +37,12 @@ public final class ShardFeed implements AutoCloseable {
     /** A log counts as compacted when the replicas that might have more of it have been silent so often. */
     private static final int DOUBTS_MAX = 40;
 
+    /** A feed fails when no replica has sent it a page for so long. Its readers notice a missing leader earlier. */
+    private static final int PAGELESS_SECONDS_MAX = 15;
+
+    /** It must also have asked so often, since a slow reader asks rarely. */
+    private static final int PAGELESS_CALLS_MIN = 3;
+
     private static final long RETRY_MILLIS = 50;
 
     private final ShardFeeds owner;
@@ -62,6 +68,11 @@ public final class ShardFeed implements AutoCloseable {
     private long readableFrom;
     private boolean compactedHere;
     private int doubts;
+
+    /** The calls in a row that have brought no page, and when the first of them ended. */
+    private int pagelessCalls;
+
+    private long pagelessNanos;
 
     /** The size of a record that did not fit into the last page. */
     private int neededBytes;
@@ -200,7 +211,8 @@ public final class ShardFeed implements AutoCloseable {
      * Shows the next record, which may have nothing for these keys.
      *
      * @return false if no record is at hand
-     * @throws ServiceException of kind {@code COMPACTED} if no replica has the record
+     * @throws ServiceException of kind {@code COMPACTED} if no replica has the record, and {@code NO_LEADER} if none
+     *     has sent it for a long time
      * @throws StoreException as {@link #refresh} does, or if a record fails after a part of it was shown
      */
     public boolean next(WriteVisitor visitor) {
@@ -261,7 +273,8 @@ public final class ShardFeed implements AutoCloseable {
         return present == null || !present.hasEnded() || present.interest != owner.interest() ? null : present.page();
     }
 
-    private void requireLog(ReplicaCalls.@Nullable Result failure) {
+    /** Takes the end of a call without a page. Throws if further calls are of no use. */
+    void requireLog(ReplicaCalls.@Nullable Result failure) {
         if (failure == null) {
             return;
         }
@@ -273,11 +286,21 @@ public final class ShardFeed implements AutoCloseable {
                             + " in its log; the oldest possible position is " + oldest,
                     oldest);
         }
+        long now = logs.nanos();
+        pagelessNanos = pagelessCalls++ == 0 ? now : pagelessNanos;
+        if (pagelessCalls >= PAGELESS_CALLS_MIN
+                && TimeUnit.NANOSECONDS.toSeconds(now - pagelessNanos) >= PAGELESS_SECONDS_MAX) {
+            throw new ServiceException(
+                    ServiceException.Kind.NO_LEADER,
+                    "no replica of shard " + shard + " has sent its changes for " + PAGELESS_SECONDS_MAX
+                            + " s. Try again, or use a node with a replica");
+        }
     }
 
     /** Takes the place of a reader, and gives way to other feeds if the keys are elsewhere there. */
     private void follow(LogReader reader) {
         boolean begins = position == NOW;
+        pagelessCalls = 0;
         position = reader.position();
         part = reader.part();
         commitRevision = reader.commitRevision();

@@ -172,7 +172,7 @@ final class JobDesk {
                     });
         }
 
-        /** Older nodes know no message of shards. So this node refuses what it can, and raises the level first. */
+        /** Older nodes know no message of shards. So this node refuses what it can, and looks for older nodes. */
         private CompletableFuture<byte[]> prepare(Request request) {
             ShardReplica root = Survey.root(host);
             checkRights(request);
@@ -183,7 +183,7 @@ final class JobDesk {
                         .memberNodes();
                 RequestCheck.checkBasics(wish, keeper.catalogue(), nodes);
             }
-            return NodeCalls.ended(done -> root.requireLevel(ClusterLevel.SHARDS, deadlineNanos, done));
+            return NodeCalls.ended(done -> host.checkLevel(ClusterLevel.SHARDS, done));
         }
 
         private CompletableFuture<byte[]> send(Request request) {

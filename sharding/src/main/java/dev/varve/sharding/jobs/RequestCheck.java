@@ -206,7 +206,8 @@ final class RequestCheck {
                     "node '" + to + "' has " + replicas + " replicas, and takes at most " + report.replicaLimit(),
                     "Choose another node, or give this one more --memory");
         } else if (report.replicas().containsKey(shard)) { // The order to delete it must not meet a member.
-            throw later("node '" + to + "' has not deleted its old replica of shard " + shard + " yet");
+            throw later("node '" + to + "' has not deleted its old replica of shard " + shard + " yet"
+                    + " (it waits for the ranges that it streams)");
         }
         requireRoom(to, report, sizeBytes, "Choose another node, or free some space there");
     }

@@ -11,6 +11,7 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
@@ -260,11 +261,27 @@ final class ShardJobs {
                 chooseKey(asked, check.chooseKey(shard));
             } else {
                 List<Catalogue.Change> changes = check.changes();
+                raiseLevel();
                 write(changes);
                 asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : NodeCalls.NOTHING);
             }
         } catch (StoreException e) {
             asked.answer.completeExceptionally(e);
+        }
+    }
+
+    /** A level cannot be lowered again, so only an accepted request raises it. */
+    private void raiseLevel() {
+        long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ORDER_MILLIS);
+        await(done -> root.requireLevel(ClusterLevel.SHARDS, deadlineNanos, done));
+    }
+
+    /** Waits for an operation of the root, and throws its failure. */
+    private static void await(Consumer<Consumer<@Nullable StoreException>> operation) {
+        try {
+            var _ = NodeCalls.ended(operation).join();
+        } catch (CompletionException e) {
+            throw NodeCalls.reason(e);
         }
     }
 
@@ -365,12 +382,7 @@ final class ShardJobs {
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */
     private void write(List<Catalogue.Change> changes) {
         List<Catalogue.Change> rows = keeper.catalogue().forgettingOldJobs(changes);
-        try {
-            var _ = NodeCalls.ended(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done))
-                    .join();
-        } catch (CompletionException e) {
-            throw NodeCalls.reason(e);
-        }
+        await(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done));
         pauseNanos = 0;
         for (Catalogue.Change change : changes) {
             if (change instanceof Job job) {

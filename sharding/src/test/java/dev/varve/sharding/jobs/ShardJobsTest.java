@@ -20,6 +20,7 @@ import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.Seeds;
+import dev.varve.testkit.SimulatedFileSystem;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -110,9 +111,14 @@ class ShardJobsTest {
                     .isEqualTo(Kind.NOT_ALLOWED);
             assertThat(refusal(cluster.admin("b").enable(5, ADMIN, soon()))).hasMessageContaining("the cluster has 3");
             assertThat(refusal(cluster.admin("b").split(1, ADMIN, soon()))).hasMessageContaining("has no shards");
+            SimulatedFileSystem disk = cluster.disk("c");
+            disk.setCapacityBytes(SimulatedFileSystem.UNBOUNDED - disk.usableBytes(SimulatedCluster.DATA) + (1 << 20));
+            assertThat(refusal(cluster.admin("b").enable(3, ADMIN, soon()))).hasMessageContaining("node 'c' has room");
+            disk.setCapacityBytes(SimulatedFileSystem.UNBOUNDED);
             assertThat(cluster.awaitLeader(0).level()).isLessThan(ClusterLevel.SHARDS);
 
             assertOneSucceeds(cluster, admin -> admin.enable(3, ADMIN, soon()));
+            assertThat(cluster.awaitLeader(0).level()).isEqualTo(ClusterLevel.SHARDS);
             assertOneSucceeds(cluster, admin -> admin.splitAt(bytes("m"), ADMIN, soon()));
             assertThat(refusal(cluster.admin("c").splitAt(new byte[5000], ADMIN, soon())))
                     .hasMessageContaining("the limit is 4096");

@@ -321,9 +321,7 @@ public final class StateMachine implements Closeable {
      */
     private void applying(FrameCursor frame) throws IOException {
         int level = ClusterLevel.neededBy(frame);
-        if (level != 0 && level > clusterLevel()) {
-            directory.manifest().append(List.of(new ManifestEdit.LevelRaised(level)));
-        }
+        noteLevel(level);
         ClusterLevel.check(level, "the store");
         users.applying(frame);
         newDeadlines.applying(frame);
@@ -334,6 +332,16 @@ public final class StateMachine implements Closeable {
         }
         if (frame.kind() == FrameKind.SPLIT && owner == LogOwner.GROUP) {
             halt.applying(frame);
+        }
+    }
+
+    /**
+     * Writes a level to the manifest unless that has it. A call before {@link #apply} can be repeated on a full disk,
+     * which {@code apply} itself cannot.
+     */
+    public void noteLevel(int level) throws IOException {
+        if (level != 0 && level > clusterLevel()) {
+            directory.manifest().append(List.of(new ManifestEdit.LevelRaised(level)));
         }
     }
 

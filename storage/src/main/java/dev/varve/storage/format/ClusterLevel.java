@@ -78,6 +78,22 @@ public final class ClusterLevel {
         return sets ? Integer.reverseBytes(frame.payload().getInt(frame.valueOffset())) : 0;
     }
 
+    /** The highest level that the verified frames of an entry set; 0 if they set none. Allocates nothing. */
+    public static int setIn(ByteBuffer payload) {
+        int level = 0;
+        for (int at = 0; at < payload.limit(); at += (int) Frames.length(payload, at)) {
+            int key = at + Frames.HEADER_BYTES + Frames.extraBytes(payload.get(at + 5));
+            if (payload.getShort(at + 6) == Frames.SYSTEM
+                    && payload.get(at + 4) == FrameKind.PUT
+                    && payload.getShort(at + 8) == 1
+                    && payload.get(key) == KIND
+                    && payload.getInt(at + 10) >= Integer.BYTES) {
+                level = Math.max(level, Integer.reverseBytes(payload.getInt(key + 1)));
+            }
+        }
+        return level;
+    }
+
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
         if (FrameKind.isOfShards(frame.kind())) {
