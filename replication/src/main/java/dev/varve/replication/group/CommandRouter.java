@@ -4,33 +4,27 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
-import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Ticker;
 import java.util.ArrayList;
-import java.util.EnumSet;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -48,12 +42,12 @@ import org.jspecify.annotations.Nullable;
  * does not hold up the others. While long work holds up the forwarded commands, commands on other keys may
  * {@linkplain Overtaking overtake}, as they do on the leader.
  *
- * <p>The routers of a node's shards share one {@link Room}. Forwarded commands then keep their room until the answer,
- * since each router has its own places. A command whose home has moved to another shard leaves as a
+ * <p>The routers of a node's shards share one {@link WaitingRoom}. Forwarded commands then keep their room until the
+ * answer, since each router has its own places. A command whose home has moved to another shard leaves as a
  * {@link MovedCommand}.
  *
- * <p>The router asks the leader whether the commands advance that have had no answer for a while, and tells their
- * {@link WaitObserver}s. These may move the deadlines, which the next question brings to the leader.
+ * <p>A {@link RoutedCommand} handles the outcomes of one command, and {@link ProgressQuestions} asks the leader about
+ * long commands. Both use the lock of this router.
  *
  * <p>Thread-safe.
  */
@@ -63,59 +57,40 @@ public final class CommandRouter {
      * Maximum number of commands that one tenant has forwarded without an answer, besides those in spare places. Other
      * tenants may add a quarter. A link carries more, so Raft's own calls always find room.
      */
-    private static final int FORWARDED_MAX = 512;
+    static final int FORWARDED_MAX = 512;
 
     private static final int RESERVED_PLACES = FORWARDED_MAX / 4;
 
     /** More slots than forwarded commands, because a command with an unknown outcome keeps its slot while it waits. */
     private static final int SLOTS = 4 * FORWARDED_MAX;
 
-    private static final int WAITING_MAX = 1 << 16;
-    private static final long WAITING_BYTES_MAX = 64 << 20;
     private static final long RETRY_MILLIS = 20;
-
-    /** Failures of a node rather than of the command. They may pass, so the command is sent again. */
-    private static final Set<Kind> PASSING =
-            EnumSet.of(Kind.NO_LEADER, Kind.OUTCOME_UNKNOWN, Kind.OVERLOADED, Kind.CLOSED, Kind.LOG_FAILED);
 
     /**
      * A command that waits for a leader is failed this long before its deadline, so that the answer arrives in time.
      */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** See {@link EncodedOperation#isRepeatedUntilKnown}. Request rows last for at least an hour. */
-    private static final long REPEATED_NANOS = TimeUnit.MINUTES.toNanos(30);
-
-    /** How long each of those repetitions waits for its answer. */
-    private static final long REPETITION_NANOS = TimeUnit.SECONDS.toNanos(5);
-
-    /** The leader is asked about a command that has had no answer for so long, and then again after each such pause. */
-    private static final long PROGRESS_MILLIS = 100;
-
-    /** A forwarded command counts as long for this time after it has advanced. */
-    private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(3);
-
-    private final Ways ways;
-    private final Ticker ticker;
+    final Ways ways;
+    final Ticker ticker;
     private final ForwardingSlots slots;
 
     /** A forwarded command takes one place for each so many bytes. */
-    private final long placeBytes;
+    final long placeBytes;
 
-    private final ReentrantLock lock = new ReentrantLock();
+    final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
-    private final NavigableMap<Long, Routed> waiting = new TreeMap<>();
+    private final NavigableMap<Long, RoutedCommand> waiting = new TreeMap<>();
 
     @GuardedBy("lock")
     private long arrivals;
 
     /** The room for {@link #waiting}. */
-    private final Room room;
-
-    /** What this router holds of the room. */
     @GuardedBy("lock")
-    private long roomHeld;
+    private final WaitingRoom.Part room;
+
+    private final ProgressQuestions questions;
 
     /** The places for forwarding. Its callbacks run under the lock. */
     @GuardedBy("lock")
@@ -123,17 +98,17 @@ public final class CommandRouter {
 
     /** The waiting commands that have their places. */
     @GuardedBy("lock")
-    private final NavigableMap<Long, Routed> placed = new TreeMap<>();
+    private final NavigableMap<Long, RoutedCommand> placed = new TreeMap<>();
 
     @GuardedBy("lock")
-    private final List<Routed> forwarded = new ArrayList<>();
+    private final List<RoutedCommand> forwarded = new ArrayList<>();
 
     @GuardedBy("lock")
     private long forwardedPlaces;
 
     /** The forwarded commands that have overtaken others. They do not count among {@link #forwarded}. */
     @GuardedBy("lock")
-    private final List<Routed> inSparePlaces = new ArrayList<>();
+    private final List<RoutedCommand> inSparePlaces = new ArrayList<>();
 
     /** Null unless long work holds up the forwarded commands. */
     @GuardedBy("lock")
@@ -141,10 +116,6 @@ public final class CommandRouter {
 
     @GuardedBy("lock")
     private boolean retryDue;
-
-    /** True from when a question about progress is scheduled until it has ended. */
-    @GuardedBy("lock")
-    private boolean asking;
 
     /** True while a thread routes. Only one thread does so at a time, which keeps the order. */
     @GuardedBy("lock")
@@ -166,34 +137,12 @@ public final class CommandRouter {
     private boolean closed;
 
     /** Counts the commands that have a home. */
-    private final AtomicLong submitted = new AtomicLong();
+    final AtomicLong submitted = new AtomicLong();
 
     /** Counts those of them that were answered, or have moved on. */
-    private final AtomicLong settled = new AtomicLong();
+    final AtomicLong settled = new AtomicLong();
 
     private volatile MovedCommand.@Nullable Successor successor;
-
-    /** The memory for the commands that all routers of a node hold. */
-    public static final class Room {
-
-        private final FairBudget bytes = new FairBudget(WAITING_BYTES_MAX, WAITING_BYTES_MAX / 8);
-        private final BooleanSupplier shared;
-        private volatile boolean hasShards;
-
-        /** Creates an empty room; {@code shared} returns whether the node has several routers. */
-        public Room(BooleanSupplier shared) {
-            this.shared = shared;
-        }
-
-        /** Notes that the node has the router of a shard, perhaps without a replica. */
-        void share() {
-            hasShards = true;
-        }
-
-        private boolean isShared() {
-            return hasShards || shared.getAsBoolean();
-        }
-    }
 
     /** The routes that a command can take. */
     public interface Ways {
@@ -240,218 +189,29 @@ public final class CommandRouter {
         boolean advances();
     }
 
-    /** A command from its submission to its answer. */
-    private final class Routed implements Consumer<Outcome>, Arrival {
-
-        private Command command;
-        private long deadlineNanos;
-        private final Consumer<Outcome> callback;
-        private final long sizeBytes;
-
-        /**
-         * The node to which the command was last forwarded. Null if this node decided it, or if it has not been sent
-         * yet.
-         */
-        private @Nullable String target;
-
-        /** Position in the order of arrival; 0 until the command waits for the first time. */
-        private long arrival;
-
-        /** Position among the submitted commands; 0 if it has no home, or is settled. */
-        private long number;
-
-        private long forwardedNanos;
-
-        /** Until when the command counts as long. Guarded by the lock. */
-        private long longUntilNanos;
-
-        private ForwardingSlots.@Nullable Slot slot;
-
-        /** Whether it holds room although it has been forwarded. Guarded by the lock. */
-        private boolean keepsRoom;
-
-        /** Its wait for places; null if it has had them at once. */
-        private FairBudget.@Nullable Waiter waiter;
-
-        /** Why the command may already have been applied, or null if it certainly was not. */
-        private @Nullable StoreException ambiguity;
-
-        Routed(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-            this.command = command;
-            this.deadlineNanos = deadlineNanos;
-            this.callback = callback;
-            this.sizeBytes = command.sizeBytes();
-            this.number = command.staysInShard() ? 0 : submitted.incrementAndGet();
-        }
-
-        Tenant tenant() {
-            return command.sender().tenant();
-        }
-
-        long places() {
-            return Math.clamp(Math.ceilDiv(sizeBytes, placeBytes), 1, FORWARDED_MAX);
-        }
-
-        /** Returns the time until the deadline, which the sender may have moved. */
-        long leftNanos(long now) {
-            return command.deadlineNanos(deadlineNanos) - now;
-        }
-
-        /** Returns how long the command may wait on the leader. */
-        int timeoutMillis(long now) {
-            long nanos = leftNanos(now);
-            if (command.has(EncodedOperation::isRepeatedUntilKnown)) {
-                nanos = Math.min(nanos, REPETITION_NANOS);
-            }
-            long scriptNanos = scriptNanos();
-            if (scriptNanos > 0 && !ways.reportsProgress(String.valueOf(target))) {
-                nanos += scriptNanos;
-            }
-            return Math.clamp(TimeUnit.NANOSECONDS.toMillis(nanos), 1, Integer.MAX_VALUE);
-        }
-
-        long scriptNanos() {
-            return EncodedOperation.extraNanosOf(command.operations());
-        }
-
-        boolean isLong(long now) {
-            return longUntilNanos - now > 0;
-        }
-
-        void advanced(long nanos) {
-            longUntilNanos = nanos + LONG_NANOS + Math.max(0, nanos - forwardedNanos) / WaitObserver.SILENCE_DIVISOR;
-            WaitObserver observer = command.observer();
-            if (observer != null) {
-                observer.advanced(nanos);
-            }
-        }
-
-        @Override
-        public boolean advances() {
-            lock.lock();
-            try {
-                return isLong(ticker.nanos());
-            } finally {
-                lock.unlock();
-            }
-        }
-
-        long roomBytes() {
-            return Math.max(sizeBytes, WAITING_BYTES_MAX / WAITING_MAX);
-        }
-
-        @Override
-        public void accept(Outcome outcome) {
-            if (outcome instanceof Outcome.Failed failed) {
-                failed(failed.failure());
-            } else {
-                freeSlot();
-                settle();
-                callback.accept(outcome);
-            }
-        }
-
-        /** Records that the command may have been applied. */
-        private void doubt(StoreException why) {
-            if (ambiguity == null && command.has(EncodedOperation::isRepeatedUntilKnown)) {
-                deadlineNanos = ticker.nanos() + REPEATED_NANOS;
-            }
-            ambiguity = why;
-        }
-
-        private void failed(StoreException failure) {
-            if (failure.outcomeUnknown() && command.request() != null) {
-                doubt(failure);
-            }
-            Descriptor descriptor = WrongShard.of(failure);
-            MovedCommand.Successor next = successor;
-            if (descriptor != null && next != null) {
-                moveOn(next, descriptor);
-            } else if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
-                await(this);
-            } else {
-                end(failure);
-            }
-        }
-
-        /**
-         * Fails the command: with the given reason if it certainly was not applied, otherwise with an unknown outcome.
-         */
-        void end(StoreException reason) {
-            freeSlot();
-            settle();
-            callback.accept(new Outcome.Failed(ambiguity == null ? reason : ambiguity));
-        }
-
-        /** The successor has the command before {@link #hasUnanswered} stops counting it. */
-        void moveOn(MovedCommand.Successor next, @Nullable Descriptor descriptor) {
-            MovedCommand moved = new MovedCommand(command, deadlineNanos, slot, ambiguity, callback, number);
-            slot = null;
-            try {
-                next.take(moved, descriptor);
-            } finally {
-                settle();
-            }
-        }
-
-        private void settle() {
-            if (number != 0) {
-                number = 0;
-                settled.incrementAndGet();
-            }
-        }
-
-        private void freeSlot() {
-            ForwardingSlots.Slot taken = slot;
-            if (taken != null) {
-                slot = null;
-                taken.free();
-            }
-        }
-
-        @Override
-        public void answered(Outcome answer) {
-            if (arrived(this)) {
-                accept(answer);
-            }
-        }
-
-        @Override
-        public void lost(boolean unsent, String why) {
-            if (!arrived(this)) {
-                return;
-            }
-            if (!unsent) {
-                doubt(new StoreException(
-                        Kind.OUTCOME_UNKNOWN,
-                        "the leader did not answer a forwarded write, which may have been applied: " + why));
-            }
-            await(this);
-        }
-    }
-
     /**
      * Creates a router.
      *
      * @param session see {@link ForwardingSlots}
      * @param heapBytes the memory budget of the node
      */
-    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes, Room room) {
-        this.room = room;
+    public CommandRouter(Ways ways, Ticker ticker, long session, long heapBytes, WaitingRoom room) {
+        this.room = room.newPart();
         this.placeBytes = Math.min(16 << 20, heapBytes / 16) / FORWARDED_MAX;
         this.ways = ways;
         this.ticker = ticker;
         this.slots = new ForwardingSlots(session, SLOTS);
+        this.questions = new ProgressQuestions(this, ways, ticker);
     }
 
     /** Submits a command; see {@link Replica#submit}. */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        submit(new Routed(command, deadlineNanos, callback));
+        submit(new RoutedCommand(this, command, deadlineNanos, callback));
     }
 
     /** Submits a command that another router has given up. This callback gets its outcome. */
     public void resume(MovedCommand moved, Consumer<Outcome> callback) {
-        Routed routed = new Routed(moved.command, moved.deadlineNanos, callback);
+        RoutedCommand routed = new RoutedCommand(this, moved.command, moved.deadlineNanos, callback);
         routed.slot = moved.slot;
         routed.ambiguity = moved.ambiguity;
         submit(routed);
@@ -462,12 +222,16 @@ public final class CommandRouter {
         successor = next;
     }
 
+    MovedCommand.@Nullable Successor successor() {
+        return successor;
+    }
+
     /** Returns whether a command that has a home is neither answered, nor handed over. */
     public boolean hasUnanswered() {
         return settled.get() != submitted.get();
     }
 
-    private void submit(Routed routed) {
+    private void submit(RoutedCommand routed) {
         if (parked.get() == 0 && ways.leadsHere() && hasName(routed, true)) {
             try {
                 ways.decide(routed.command, routed.deadlineNanos, routed);
@@ -482,11 +246,8 @@ public final class CommandRouter {
         try {
             if (closed) {
                 refusal = new StoreException(Kind.CLOSED, "the node stops, or replaces its store");
-            } else if (!takeRoom(routed)) {
-                refusal = new StoreException(
-                        Kind.OVERLOADED,
-                        "too many writes wait for the leader, the limits are " + WAITING_MAX + " writes and "
-                                + WAITING_BYTES_MAX + " bytes; try again later");
+            } else if (!room.tryTake(routed)) {
+                refusal = WaitingRoom.overloaded();
             } else {
                 enqueue(routed);
                 if (places.tryTake(routed.tenant(), routed.places())) {
@@ -505,41 +266,8 @@ public final class CommandRouter {
         route();
     }
 
-    /** A shard without a leader leaves a quarter of the room to other shards, unless the tenant holds little. */
     @GuardedBy("lock")
-    private boolean takeRoom(Routed routed) {
-        boolean hasEnough = roomHeld >= WAITING_BYTES_MAX / 4 * 3
-                && room.isShared()
-                && room.bytes.held(routed.tenant()) + routed.roomBytes() > WAITING_BYTES_MAX / 16;
-        if (hasEnough || !room.bytes.tryTake(routed.tenant(), routed.roomBytes())) {
-            return false;
-        }
-        roomHeld += routed.roomBytes();
-        return true;
-    }
-
-    @GuardedBy("lock")
-    private void chargeRoom(Routed routed) {
-        room.bytes.charge(routed.tenant(), routed.roomBytes());
-        roomHeld += routed.roomBytes();
-    }
-
-    @GuardedBy("lock")
-    private void releaseRoom(Routed routed) {
-        room.bytes.release(routed.tenant(), routed.roomBytes());
-        roomHeld -= routed.roomBytes();
-    }
-
-    @GuardedBy("lock")
-    private void releaseKeptRoom(Routed routed) {
-        if (routed.keepsRoom) {
-            routed.keepsRoom = false;
-            releaseRoom(routed);
-        }
-    }
-
-    @GuardedBy("lock")
-    private void enqueue(Routed routed) {
+    private void enqueue(RoutedCommand routed) {
         parked.incrementAndGet();
         if (routed.arrival == 0) {
             routed.arrival = ++arrivals;
@@ -548,15 +276,15 @@ public final class CommandRouter {
     }
 
     @SuppressWarnings("GuardedBy") // Also called by the budget of places, which is used only under the lock.
-    private void place(Routed routed) {
+    private void place(RoutedCommand routed) {
         placed.put(routed.arrival, routed);
     }
 
     /** Takes a command out of the queue. It keeps its places only if it is about to be forwarded in them. */
     @GuardedBy("lock")
-    private void dequeue(Routed routed, boolean keepsPlaces) {
+    private void dequeue(RoutedCommand routed, boolean keepsPlaces) {
         waiting.remove(routed.arrival);
-        releaseRoom(routed);
+        room.release(routed);
         if (placed.remove(routed.arrival) == null) {
             var _ = places.cancel(Objects.requireNonNull(routed.waiter));
         } else if (!keepsPlaces) {
@@ -583,8 +311,8 @@ public final class CommandRouter {
         giveUp(routed -> leaderBefore.equals(routed.target));
     }
 
-    private void giveUp(Predicate<Routed> which) {
-        List<Routed> lost;
+    private void giveUp(Predicate<RoutedCommand> which) {
+        List<RoutedCommand> lost;
         lock.lock();
         try {
             lost = unanswered().filter(which).toList();
@@ -596,23 +324,34 @@ public final class CommandRouter {
 
     /** Returns the commands that other nodes have. */
     @GuardedBy("lock")
-    private Stream<Routed> unanswered() {
+    Stream<RoutedCommand> unanswered() {
         return Stream.concat(forwarded.stream(), inSparePlaces.stream());
+    }
+
+    /** Returns whether other nodes have any command. */
+    @GuardedBy("lock")
+    boolean hasForwarded() {
+        return !forwarded.isEmpty() || !inSparePlaces.isEmpty();
+    }
+
+    @GuardedBy("lock")
+    Collection<RoutedCommand> waitingCommands() {
+        return waiting.values();
     }
 
     /** Fails all waiting commands and every later one. */
     public void close() {
-        List<Routed> left;
+        List<RoutedCommand> left;
         lock.lock();
         try {
             closed = true;
             left = List.copyOf(waiting.values());
-            for (Routed routed : left) {
+            for (RoutedCommand routed : left) {
                 dequeue(routed, false);
             }
             parked.addAndGet(-left.size());
-            for (Routed routed : unanswered().toList()) {
-                releaseKeptRoom(routed);
+            for (RoutedCommand routed : unanswered().toList()) {
+                room.releaseKept(routed);
             }
         } finally {
             lock.unlock();
@@ -621,7 +360,8 @@ public final class CommandRouter {
         left.forEach(routed -> routed.end(reason));
     }
 
-    private void await(Routed routed) {
+    /** Queues a command again that no leader has accepted, or whose outcome is unknown. */
+    void await(RoutedCommand routed) {
         boolean stopping;
         lock.lock();
         try {
@@ -629,7 +369,7 @@ public final class CommandRouter {
             if (!stopping) {
                 // It must stay ahead of the later commands of its tenant, so it cannot wait for room or places.
                 enqueue(routed);
-                chargeRoom(routed);
+                room.charge(routed);
                 places.charge(routed.tenant(), routed.places());
                 place(routed);
                 overtaking = null; // It has not seen this command.
@@ -648,7 +388,7 @@ public final class CommandRouter {
      * Returns whether a command came back from the node to which it would go again. An expired command does not count:
      * it says nothing about the leader.
      */
-    private boolean isRefusal(Routed routed) {
+    private boolean isRefusal(RoutedCommand routed) {
         return routed.leftNanos(ticker.nanos()) > 0
                 && (ways.leadsHere() ? routed.target == null : Objects.equals(routed.target, ways.leader()));
     }
@@ -684,7 +424,7 @@ public final class CommandRouter {
     private @Nullable Overtaking newOvertaking() {
         long now = ticker.nanos();
         long slowSince = now - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
-        Predicate<Routed> isSlow = routed ->
+        Predicate<RoutedCommand> isSlow = routed ->
                 routed.isLong(now) || (slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command));
         if (waiting.isEmpty() || forwarded.stream().noneMatch(isSlow)) {
             return null;
@@ -707,7 +447,7 @@ public final class CommandRouter {
         } finally {
             lock.unlock();
         }
-        for (Routed next = nextForHere(); next != null; next = nextForHere()) {
+        for (RoutedCommand next = nextForHere(); next != null; next = nextForHere()) {
             try {
                 ways.decide(next.command, next.deadlineNanos, next);
             } catch (RuntimeException | Error e) { // Routing must go on, or every later command would wait for ever.
@@ -721,14 +461,14 @@ public final class CommandRouter {
      * Forwards commands if another node leads. Returns the next command to decide on this node. Returns null if there
      * is nothing more to do, which ends routing.
      */
-    private @Nullable Routed nextForHere() {
+    private @Nullable RoutedCommand nextForHere() {
         lock.lock();
         try {
             while (true) {
                 String leader = ways.leader();
                 boolean here = ways.leadsHere();
-                Map.Entry<Long, Routed> first = (here ? waiting : placed).firstEntry();
-                Routed next = first == null ? null : first.getValue();
+                Map.Entry<Long, RoutedCommand> first = (here ? waiting : placed).firstEntry();
+                RoutedCommand next = first == null ? null : first.getValue();
                 if (next == null || refusing || (!here && (leader == null || isFull(next))) || !hasName(next, here)) {
                     if (!waiting.isEmpty()) {
                         if (!here && !refusing && leader != null) {
@@ -758,11 +498,11 @@ public final class CommandRouter {
     private void overtake(String leader) {
         while (overtaking != null && !overtaking.isOver() && inSparePlaces.size() < Overtaking.PLACES) {
             Overtaking pass = overtaking;
-            Map.Entry<Long, Routed> entry = waiting.higherEntry(pass.position);
+            Map.Entry<Long, RoutedCommand> entry = waiting.higherEntry(pass.position);
             if (entry == null) {
                 return;
             }
-            Routed next = entry.getValue();
+            RoutedCommand next = entry.getValue();
             pass.position = next.arrival;
             if (fitsSparePlace(next) && pass.allows(next.command, inSparePlaces.size()) && hasName(next, false)) {
                 dequeue(next, false);
@@ -775,14 +515,14 @@ public final class CommandRouter {
     }
 
     @GuardedBy("lock")
-    private boolean fitsSparePlace(Routed next) {
+    private boolean fitsSparePlace(RoutedCommand next) {
         return next.sizeBytes <= Overtaking.SMALL_BYTES_MAX
                 || inSparePlaces.stream().allMatch(routed -> routed.sizeBytes <= Overtaking.SMALL_BYTES_MAX);
     }
 
     /** Commands that have come back may have more places than there are. */
     @GuardedBy("lock")
-    private boolean isFull(Routed next) {
+    private boolean isFull(RoutedCommand next) {
         return forwardedPlaces + next.places() > FORWARDED_MAX + RESERVED_PLACES;
     }
 
@@ -791,7 +531,7 @@ public final class CommandRouter {
      *
      * @param here whether this node decides it
      */
-    private boolean hasName(Routed next, boolean here) {
+    private boolean hasName(RoutedCommand next, boolean here) {
         RequestId name = next.command.request();
         if (name != null && name.isLocal() && !here) {
             next.command = next.command.named(name.local(false));
@@ -809,12 +549,9 @@ public final class CommandRouter {
     }
 
     @GuardedBy("lock")
-    private void send(@Nullable String leader, Routed next) {
+    private void send(@Nullable String leader, RoutedCommand next) {
         next.target = leader;
-        if (room.isShared()) {
-            next.keepsRoom = true;
-            chargeRoom(next);
-        }
+        room.keepIfShared(next);
         next.forwardedNanos = ticker.nanos();
         next.longUntilNanos = next.forwardedNanos;
         try {
@@ -829,70 +566,12 @@ public final class CommandRouter {
             ways.later(() -> next.answered(new Outcome.Failed(failure)), 0);
         }
         parked.decrementAndGet();
-        askLater();
-    }
-
-    @GuardedBy("lock")
-    private void askLater() {
-        if (!asking) {
-            asking = true;
-            ways.later(this::askForProgress, PROGRESS_MILLIS);
-        }
-    }
-
-    private void askForProgress() {
-        String leader = ways.leader();
-        long now = ticker.nanos();
-        long sentBy = now - TimeUnit.MILLISECONDS.toNanos(PROGRESS_MILLIS);
-        List<Routed> slow;
-        List<ProgressCodec.Awaited> question = new ArrayList<>();
-        lock.lock();
-        try {
-            slow = unanswered()
-                    .filter(routed -> sentBy - routed.forwardedNanos >= 0 && Objects.equals(leader, routed.target))
-                    .toList();
-            for (Routed routed : slow) {
-                RequestId id = Objects.requireNonNull(routed.command.request());
-                question.add(new ProgressCodec.Awaited(ProgressCodec.name(id), routed.timeoutMillis(now)));
-            }
-        } finally {
-            lock.unlock();
-        }
-        if (leader != null && !slow.isEmpty() && ways.reportsProgress(leader)) {
-            ways.askForProgress(leader, question, ageMillis -> progressed(slow, ageMillis, now));
-        } else { // A script on an older leader may be running until its time limit.
-            IntStream ageMillis = slow.stream()
-                    .mapToInt(routed -> now - routed.forwardedNanos < routed.scriptNanos() ? 0 : ProgressCodec.NEVER);
-            progressed(slow, ageMillis.toArray(), now);
-        }
-    }
-
-    /** Tells the observers. A command that waits for a place advances as half of the slow commands do. */
-    private void progressed(List<Routed> slow, int[] ageMillis, long askedNanos) {
-        int[] sorted = IntStream.of(ageMillis).sorted().toArray();
-        int median = sorted.length == 0 ? ProgressCodec.NEVER : sorted[sorted.length / 2];
-        lock.lock();
-        try {
-            for (int i = 0; i < ageMillis.length; i++) {
-                if (ageMillis[i] != ProgressCodec.NEVER) {
-                    slow.get(i).advanced(askedNanos - TimeUnit.MILLISECONDS.toNanos(ageMillis[i]));
-                }
-            }
-            if (median != ProgressCodec.NEVER) {
-                waiting.values().forEach(routed -> routed.advanced(askedNanos - TimeUnit.MILLISECONDS.toNanos(median)));
-            }
-            asking = false;
-            if (!forwarded.isEmpty() || !inSparePlaces.isEmpty()) {
-                askLater();
-            }
-        } finally {
-            lock.unlock();
-        }
+        questions.askLater();
     }
 
     private void failExpired() {
         long now = ticker.nanos();
-        List<Routed> expired = takeWaiting(routed -> routed.leftNanos(now) <= MARGIN_NANOS);
+        List<RoutedCommand> expired = takeWaiting(routed -> routed.leftNanos(now) <= MARGIN_NANOS);
         StoreException reason = late();
         expired.forEach(routed -> routed.end(reason));
     }
@@ -911,11 +590,11 @@ public final class CommandRouter {
         }
     }
 
-    private List<Routed> takeWaiting(Predicate<Routed> which) {
+    private List<RoutedCommand> takeWaiting(Predicate<RoutedCommand> which) {
         lock.lock();
         try {
-            List<Routed> taken = waiting.values().stream().filter(which).toList();
-            for (Routed routed : taken) {
+            List<RoutedCommand> taken = waiting.values().stream().filter(which).toList();
+            for (RoutedCommand routed : taken) {
                 dequeue(routed, false);
                 parked.decrementAndGet();
             }
@@ -926,7 +605,7 @@ public final class CommandRouter {
     }
 
     /** Records the end of a forwarded command. Returns false if it had already ended. */
-    private boolean arrived(Routed routed) {
+    boolean arrived(RoutedCommand routed) {
         boolean known;
         boolean more;
         lock.lock();
@@ -938,7 +617,7 @@ public final class CommandRouter {
             } else {
                 known = inSparePlaces.remove(routed);
             }
-            releaseKeptRoom(routed);
+            room.releaseKept(routed);
             more = !waiting.isEmpty();
         } finally {
             lock.unlock();

@@ -71,7 +71,7 @@ public final class GroupRequests {
     private final OverdueKeys overdue;
     private final StoredCounts counts;
     private final LeaderSequencer decisions;
-    private final CommandRouter.Room room;
+    private final WaitingRoom room;
     private final CommandRouter router;
     private final ForwardedCommands forwarded;
 
@@ -126,7 +126,7 @@ public final class GroupRequests {
         this.leaseRounds = rounds(true);
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
-        this.room = resources.shared(CommandRouter.Room.class, () -> new CommandRouter.Room(resources::isShared));
+        this.room = resources.shared(WaitingRoom.class, () -> new WaitingRoom(resources::isShared));
         this.router = router(new Ways(transport, ValueLimits.of(store.options()).writeBytesMax()));
         TimeRounds time = new TimeRounds(
                 overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);

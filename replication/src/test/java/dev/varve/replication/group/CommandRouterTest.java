@@ -64,7 +64,7 @@ class CommandRouterTest {
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
     private boolean sharded;
-    private final CommandRouter.Room room = new CommandRouter.Room(() -> sharded);
+    private final WaitingRoom room = new WaitingRoom(() -> sharded);
     private final CommandRouter router = new CommandRouter(new Ways(), () -> now, 7, 1L << 30, room);
 
     private final class Ways implements CommandRouter.Ways {

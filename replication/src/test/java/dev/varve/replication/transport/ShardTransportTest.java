@@ -15,6 +15,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome.Failed;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.Forwarding;
+import dev.varve.replication.group.WaitingRoom;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.StoreException;
@@ -213,7 +214,7 @@ class ShardTransportTest {
             var _ = send(a, 1, PATIENT_MILLIS);
             var _ = held.take();
         }
-        CommandRouter router = new CommandRouter(new ToB(a), () -> 0, 1, 1 << 30, new CommandRouter.Room(() -> true));
+        CommandRouter router = new CommandRouter(new ToB(a), () -> 0, 1, 1 << 30, new WaitingRoom(() -> true));
         CompletableFuture<StoreException> surplus = new CompletableFuture<>();
         Command write = Commands.put(new byte[1], new byte[1]);
         long deadlineNanos = SECONDS.toNanos(600);

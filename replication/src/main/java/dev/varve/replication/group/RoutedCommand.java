@@ -1,0 +1,226 @@
+package dev.varve.replication.group;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.WaitObserver;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A command in a {@link CommandRouter}, from its submission to its answer. It receives each outcome, and decides
+ * whether the command is answered, is sent again, or moves on to another shard.
+ *
+ * <p>The router's lock guards the command while it waits or is forwarded. Otherwise one thread at a time uses it.
+ */
+final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
+
+    /** Failures of a node rather than of the command. They may pass, so the command is sent again. */
+    private static final Set<Kind> PASSING =
+            EnumSet.of(Kind.NO_LEADER, Kind.OUTCOME_UNKNOWN, Kind.OVERLOADED, Kind.CLOSED, Kind.LOG_FAILED);
+
+    /** See {@link EncodedOperation#isRepeatedUntilKnown}. Request rows last for at least an hour. */
+    private static final long REPEATED_NANOS = TimeUnit.MINUTES.toNanos(30);
+
+    /** How long each of those repetitions waits for its answer. */
+    private static final long REPETITION_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A forwarded command counts as long for this time after it has advanced. */
+    private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    private final CommandRouter router;
+
+    Command command;
+    long deadlineNanos;
+    private final Consumer<Outcome> callback;
+    final long sizeBytes;
+
+    /**
+     * The node to which the command was last forwarded. Null if this node decided it, or if it has not been sent
+     * yet.
+     */
+    @Nullable
+    String target;
+
+    /** Position in the order of arrival; 0 until the command waits for the first time. */
+    long arrival;
+
+    /** Position among the submitted commands; 0 if it has no home, or is settled. */
+    private long number;
+
+    long forwardedNanos;
+
+    /** Until when the command counts as long. Guarded by the router's lock. */
+    long longUntilNanos;
+
+    ForwardingSlots.@Nullable Slot slot;
+
+    /** Whether it holds room although it has been forwarded. Guarded by the router's lock. */
+    boolean keepsRoom;
+
+    /** Its wait for places; null if it has had them at once. */
+    FairBudget.@Nullable Waiter waiter;
+
+    /** Why the command may already have been applied, or null if it certainly was not. */
+    @Nullable
+    StoreException ambiguity;
+
+    RoutedCommand(CommandRouter router, Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        this.router = router;
+        this.command = command;
+        this.deadlineNanos = deadlineNanos;
+        this.callback = callback;
+        this.sizeBytes = command.sizeBytes();
+        this.number = command.staysInShard() ? 0 : router.submitted.incrementAndGet();
+    }
+
+    Tenant tenant() {
+        return command.sender().tenant();
+    }
+
+    long places() {
+        return Math.clamp(Math.ceilDiv(sizeBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
+    }
+
+    /** Returns the time until the deadline, which the sender may have moved. */
+    long leftNanos(long now) {
+        return command.deadlineNanos(deadlineNanos) - now;
+    }
+
+    /** Returns how long the command may wait on the leader. */
+    int timeoutMillis(long now) {
+        long nanos = leftNanos(now);
+        if (command.has(EncodedOperation::isRepeatedUntilKnown)) {
+            nanos = Math.min(nanos, REPETITION_NANOS);
+        }
+        long scriptNanos = scriptNanos();
+        if (scriptNanos > 0 && !router.ways.reportsProgress(String.valueOf(target))) {
+            nanos += scriptNanos;
+        }
+        return Math.clamp(TimeUnit.NANOSECONDS.toMillis(nanos), 1, Integer.MAX_VALUE);
+    }
+
+    long scriptNanos() {
+        return EncodedOperation.extraNanosOf(command.operations());
+    }
+
+    boolean isLong(long now) {
+        return longUntilNanos - now > 0;
+    }
+
+    void advanced(long nanos) {
+        longUntilNanos = nanos + LONG_NANOS + Math.max(0, nanos - forwardedNanos) / WaitObserver.SILENCE_DIVISOR;
+        WaitObserver observer = command.observer();
+        if (observer != null) {
+            observer.advanced(nanos);
+        }
+    }
+
+    @Override
+    public boolean advances() {
+        router.lock.lock();
+        try {
+            return isLong(router.ticker.nanos());
+        } finally {
+            router.lock.unlock();
+        }
+    }
+
+    @Override
+    public void accept(Outcome outcome) {
+        if (outcome instanceof Outcome.Failed failed) {
+            failed(failed.failure());
+        } else {
+            freeSlot();
+            settle();
+            callback.accept(outcome);
+        }
+    }
+
+    /** Records that the command may have been applied. */
+    private void doubt(StoreException why) {
+        if (ambiguity == null && command.has(EncodedOperation::isRepeatedUntilKnown)) {
+            deadlineNanos = router.ticker.nanos() + REPEATED_NANOS;
+        }
+        ambiguity = why;
+    }
+
+    private void failed(StoreException failure) {
+        if (failure.outcomeUnknown() && command.request() != null) {
+            doubt(failure);
+        }
+        Descriptor descriptor = WrongShard.of(failure);
+        MovedCommand.Successor next = router.successor();
+        if (descriptor != null && next != null) {
+            moveOn(next, descriptor);
+        } else if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
+            router.await(this);
+        } else {
+            end(failure);
+        }
+    }
+
+    /**
+     * Fails the command: with the given reason if it certainly was not applied, otherwise with an unknown outcome.
+     */
+    void end(StoreException reason) {
+        freeSlot();
+        settle();
+        callback.accept(new Outcome.Failed(ambiguity == null ? reason : ambiguity));
+    }
+
+    /** The successor has the command before {@link CommandRouter#hasUnanswered} stops counting it. */
+    void moveOn(MovedCommand.Successor next, @Nullable Descriptor descriptor) {
+        MovedCommand moved = new MovedCommand(command, deadlineNanos, slot, ambiguity, callback, number);
+        slot = null;
+        try {
+            next.take(moved, descriptor);
+        } finally {
+            settle();
+        }
+    }
+
+    void settle() {
+        if (number != 0) {
+            number = 0;
+            router.settled.incrementAndGet();
+        }
+    }
+
+    private void freeSlot() {
+        ForwardingSlots.Slot taken = slot;
+        if (taken != null) {
+            slot = null;
+            taken.free();
+        }
+    }
+
+    @Override
+    public void answered(Outcome answer) {
+        if (router.arrived(this)) {
+            accept(answer);
+        }
+    }
+
+    @Override
+    public void lost(boolean unsent, String why) {
+        if (!router.arrived(this)) {
+            return;
+        }
+        if (!unsent) {
+            doubt(new StoreException(
+                    Kind.OUTCOME_UNKNOWN,
+                    "the leader did not answer a forwarded write, which may have been applied: " + why));
+        }
+        router.await(this);
+    }
+}
