@@ -55,7 +55,7 @@ final class Coordinator {
     }
 
     private final ShardLeader leader;
-    private final WriteSequencer.Steps steps;
+    private final ShardSteps steps;
 
     /** The commands that have no outcome yet. */
     private final Set<SpanningWrite> writes = new LinkedHashSet<>();

@@ -34,7 +34,7 @@ final class ForeignKeys {
         this.remote = locks == null
                 ? null
                 : new RemoteKeys(locks, _ -> {
-                    throw prior.stop(PriorState.Wait.SHARD);
+                    throw prior.stop(RunBudget.Wait.SHARD);
                 });
     }
 
@@ -46,7 +46,7 @@ final class ForeignKeys {
     /** Returns the foreign keys, or stops the run. */
     StoredKeys keys() {
         if (remote == null) {
-            throw prior.stop(PriorState.Wait.SHARD);
+            throw prior.stop(RunBudget.Wait.SHARD);
         }
         return remote;
     }

@@ -41,7 +41,7 @@ final class LockedRead implements Operation, Role {
     private static final int ITEM_BYTES = 64;
 
     private final ShardLeader leader;
-    private final WriteSequencer.Steps steps;
+    private final ShardSteps steps;
     private final @Nullable HeldLock lock;
     private final Function<WriteView, ShardReply> reading;
     private final PendingCommand pending;
@@ -216,11 +216,11 @@ final class LockedRead implements Operation, Role {
     }
 
     @Override
-    public boolean stopped(PriorState.Wait wait) {
-        if (wait == PriorState.Wait.MEMORY) {
+    public boolean stopped(RunBudget.Wait wait) {
+        if (wait == RunBudget.Wait.MEMORY) {
             steps.refuse(pending, leader.lacksMemory());
         }
-        return wait != PriorState.Wait.MEMORY;
+        return wait != RunBudget.Wait.MEMORY;
     }
 
     /** A repeated message may be read until its lock is prepared. It must let no key expire after that. */

@@ -55,7 +55,7 @@ final class Participant {
     record Found(PreparedRow row, long revision) {}
 
     private final ShardLeader leader;
-    private final WriteSequencer.Steps steps;
+    private final ShardSteps steps;
     private final Map<AttemptId, HeldLock> locks = new LinkedHashMap<>();
 
     /** The locks that are prepared, in the order of their revisions. */

@@ -28,11 +28,11 @@ final class PieceWriter implements Pieces {
 
     private final PendingCommand command;
     private final PriorState prior;
-    private final PriorState.Host host;
+    private final RunBudget.Host host;
     private final StateReader state;
     private final List<Generation> generations = new ArrayList<>();
 
-    PieceWriter(PendingCommand command, PriorState prior, PriorState.Host host, StateReader state) {
+    PieceWriter(PendingCommand command, PriorState prior, RunBudget.Host host, StateReader state) {
         this.command = command;
         this.prior = prior;
         this.host = host;

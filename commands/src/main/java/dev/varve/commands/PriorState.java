@@ -4,14 +4,10 @@ import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -22,24 +18,21 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The state before a command, as one {@link Run} reads it: the {@link Overlay} first, then the applied state. It stops
  * the run when the command has to wait for something, and notes on what the run depends. Not thread-safe.
+ *
+ * <p>Its superclasses have the limits of the run: {@link RunMemory} its memory, and {@link RunBudget} its time.
  */
-final class PriorState implements ReadCosts {
-
-    /** Copying or encoding so many bytes takes about as long as a read from memory, which is one step. */
-    private static final int STEP_BYTES = 256;
+final class PriorState extends RunMemory {
 
     /** The memory that a used key takes here and in the overlay. */
     private static final int USED_KEY_BYTES = 256;
@@ -47,33 +40,8 @@ final class PriorState implements ReadCosts {
     /** So many keys count as part of the command itself. A run {@linkplain KeyClaims claims} further ones. */
     private static final int FREE_KEYS = 1000;
 
-    /** A slow run holds its keys and a thread, so it may compute only so long. One script may add its limit. */
-    private static final int COMPUTE_SECONDS_MAX = 30;
-
-    /** Its reads may take so much longer. The time in a cursor counts as such, also if its rows are in memory. */
-    private static final int READ_SECONDS_MAX = 90;
-
-    /** A slow run reads the clock after so many steps. */
-    private static final int CLOCK_STEPS = 10_000;
-
     /** The deadline rows that are read at once. */
     private static final int PAGE_ROWS = 1000;
-
-    /** For what a stopped command waits. */
-    enum Wait {
-        /** Its turn: another command is queued on a key that the run uses. */
-        TURN,
-        /** The commit of a pending write, which gives it its revision. */
-        COMMIT,
-        /** The disk: the run has missed something in memory. */
-        DISK,
-        /** A thread of the read pool: the run may need the disk, or has spent its budget. */
-        THREAD,
-        /** Memory for its values. */
-        MEMORY,
-        /** Locks in other shards: the run has met a foreign key, and has none or has lost them. */
-        SHARD
-    }
 
     /** What the first read of a key fetches, because it will be needed. */
     enum Need {
@@ -83,41 +51,6 @@ final class PriorState implements ReadCosts {
         HEAD,
         /** Also the value of a string. */
         VALUE
-    }
-
-    /** What a run needs from the sequencer. */
-    interface Host {
-        /** See {@link Overlay#use}. */
-        boolean use(PendingCommand command, HeldKey key, boolean slow);
-
-        /** Called when a slow run reads a key from disk, and whether that is its first one. */
-        void readsDisk(PendingCommand command, boolean first);
-
-        /** Called now and then by a slow run that computes, reads or writes pieces; see {@link Progress}. */
-        void progressed(PendingCommand command, long nowNanos);
-
-        /** Writes rows for a slow run, and waits for their commit. Returns why they were not written, or null. */
-        @Nullable
-        StoreException writePiece(PendingCommand command, WriteBatch rows);
-
-        /** Waits until the cluster has a level. Returns why it has not, or null. */
-        @Nullable
-        StoreException raiseLevel(int level);
-
-        /** Returns the threads of the read pool that may write pieces. */
-        ThreadShare largeRuns();
-
-        /** Returns what deletes the keys that have expired. */
-        KeyExpiry expiry();
-    }
-
-    /** Ends a run. It is an error, so that operations and scripts do not catch it. */
-    static final class Stop extends Error {
-        private static final long serialVersionUID = 1L;
-
-        private Stop() {
-            super("the run has to wait", null, false, false);
-        }
     }
 
     /** A key that the run has used. It has a copy of what the overlay held then. */
@@ -158,20 +91,10 @@ final class PriorState implements ReadCosts {
         }
     }
 
-    private final PendingCommand command;
-    private final StateReader state;
-    private final Host host;
-    private final ValueMemory memory;
-    private final boolean slow;
     private final Map<Key, Key> keys = new HashMap<>(4);
-    private long stepsLeft;
-    private boolean readDisk;
 
     /** How many keys the command names; -1 until that matters. */
     private int namedKeys = -1;
-
-    /** Null until the operations have computed more than {@link #FREE_KEYS}. */
-    private @Nullable KeyClaims claims;
 
     /** The claimed keys whose value or head is counted. Any other one is read again when it is needed. */
     private Map<Key, Key> keptKeys = Map.of();
@@ -179,38 +102,7 @@ final class PriorState implements ReadCosts {
     /** The claimed key that was used last. */
     private @Nullable Key lastKey;
 
-    /** The memory of {@link #keptKeys}, and of the claimed keys that expire first. */
-    private long keptKeyBytes;
-
-    /** The memory of the view, once it {@linkplain #countsView counts}. */
-    private long viewBytes;
-
-    /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
-    private boolean large;
-
-    /** Whether it may do so; null until that matters. */
-    private @Nullable Boolean mayGrow;
-
-    private long diskNanos;
-    private long diskSinceNanos;
-
-    /** When the run first read the clock, less its waits for the disk until then; null before that. */
-    private @Nullable Long computesSinceNanos;
-
-    /** The waits for the disk until the last piece that has restarted the clock. */
-    private long earlierDiskNanos;
-
     private @Nullable PieceWriter pieces;
-
-    /** The index of the operation that has written the first piece, or -1. */
-    private int largeOperation = -1;
-
-    /** The index of the operation that is being applied. */
-    int operation;
-
-    /** Why the run has failed in a way that no operation may catch, or null. */
-    @Nullable
-    StoreException failure;
 
     /** The key whose head was read last, and that head. A run may look at many heads, and keeps only this one. */
     private @Nullable Key headKey;
@@ -219,10 +111,6 @@ final class PriorState implements ReadCosts {
 
     /** The time by which the run judges all deadlines; 0 until it meets one. */
     private long nowMicros;
-
-    /** Why the run has stopped, or null. */
-    @Nullable
-    Wait wait;
 
     /** The latest pending write that the run has seen, or null. */
     @Nullable
@@ -242,21 +130,9 @@ final class PriorState implements ReadCosts {
     @Nullable
     Expiries expiries;
 
-    /** Null unless the store is a shard. Set before the run begins. */
-    @Nullable
-    ForeignKeys foreign;
-
-    /** The size of the values that the run keeps. */
-    long readBytes;
-
     /** @param steps the budget of a quick run */
     PriorState(PendingCommand command, StateReader state, Host host, ValueMemory memory, boolean slow, int steps) {
-        this.command = command;
-        this.state = state;
-        this.host = host;
-        this.memory = memory;
-        this.slow = slow;
-        this.stepsLeft = steps;
+        super(command, state, host, memory, slow, steps);
     }
 
     /** Returns the keys that the run has used. Of the claimed ones it has only the last, at which it has stopped. */
@@ -650,91 +526,10 @@ final class PriorState implements ReadCosts {
         }
     }
 
-    /** Stops a quick run before a read from disk. */
-    void needDisk() {
-        if (!slow) {
-            throw stop(Wait.DISK);
-        }
-        host.readsDisk(command, !readDisk);
-        readDisk = true;
-    }
-
-    @Override
-    public void beforeDisk() {
-        needThread();
-        diskSinceNanos = state.nanos();
-    }
-
-    @Override
-    public void afterDisk() {
-        host.progressed(command, afterWait());
-    }
-
-    /** Ends a wait that began with {@link #beforeDisk}, and that may have been in vain. Returns the time. */
-    long afterWait() {
-        long now = state.nanos();
-        diskNanos += now - diskSinceNanos;
-        WaitObserver observer = command.command.observer();
-        if (observer != null) {
-            observer.readDisk(diskSinceNanos, now);
-        }
-        return now;
-    }
-
-    /** Returns for how long the run has waited for the disk. */
-    long diskNanos() {
-        return diskNanos;
-    }
-
-    /** Stops a quick run. */
-    @Override
-    public void needThread() {
-        if (!slow) {
-            throw stop(Wait.THREAD);
-        }
-    }
-
-    /** Counts work against the budget of a quick run: some steps, and bytes that are copied. */
-    @Override
-    public void spend(int steps, long bytes) {
-        stepsLeft -= steps + bytes / STEP_BYTES;
-        if (stepsLeft < 0) {
-            needThread();
-            stepsLeft = CLOCK_STEPS;
-            progressed();
-        }
-    }
-
-    /** Reports progress, unless the run must end. */
-    private void progressed() {
-        if (!command.waiting) {
-            throw stop(Wait.TURN); // Its epoch has ended, and it has failed.
-        }
-        long now = state.nanos();
-        requireTime(now);
-        host.progressed(command, now);
-    }
-
-    private void requireTime(long nowNanos) {
-        long nanos = nowNanos - Math.min(diskNanos - earlierDiskNanos, TimeUnit.SECONDS.toNanos(READ_SECONDS_MAX));
-        computesSinceNanos = computesSinceNanos == null ? Long.valueOf(nanos) : computesSinceNanos;
-        long excessNanos = nanos - computesSinceNanos - TimeUnit.SECONDS.toNanos(COMPUTE_SECONDS_MAX);
-        if (excessNanos > 0 && !command.command.has(operation -> operation.extraNanos() >= excessNanos)) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write has computed for more than " + COMPUTE_SECONDS_MAX + " s, which is the limit beside "
-                            + READ_SECONDS_MAX + " s for reads; nothing was written");
-        }
-    }
-
     // ---- Shards ----
 
     private boolean isForeign(byte[] key) {
         return foreign != null && !foreign.home.has(key);
-    }
-
-    private boolean spans() {
-        return foreign != null && foreign.spans();
     }
 
     private StoredKeys keysWith(Key key) {
@@ -817,22 +612,6 @@ final class PriorState implements ReadCosts {
         return pieces;
     }
 
-    /** Stops a run that is outside a share of the read pool, so that large writes leave threads for other work. */
-    void needLargeShare() {
-        if (command.largeRuns == null && Operation.shareOf(command.command.operations()) == null) {
-            command.largeRuns = host.largeRuns();
-            command.largeOperation = operation;
-            memory.reduce(command, 0);
-            throw stop(Wait.THREAD);
-        }
-        needThread();
-    }
-
-    /** Returns whether an earlier run of the command has needed pieces for this operation, or an earlier one. */
-    boolean neededPieces() {
-        return command.largeRuns != null && operation >= command.largeOperation;
-    }
-
     /** Returns false for a spanning write, and if the command may delete a range with the key and so its pieces. */
     boolean mayWritePieces(byte[] key) {
         return !spans() && command.ranges.stream().noneMatch(range -> range.contains(key));
@@ -841,130 +620,5 @@ final class PriorState implements ReadCosts {
     /** Returns the generations under which the run may have written pieces. */
     List<Generation> pieceGenerations() {
         return pieces == null ? List.of() : pieces.generations();
-    }
-
-    /** One operation of a command may take any time while it writes pieces. Any further ones share the time limit. */
-    void wrotePiece() {
-        largeOperation = largeOperation < 0 ? operation : largeOperation;
-        if (largeOperation == operation) {
-            computesSinceNanos = null;
-            earlierDiskNanos = diskNanos;
-        }
-        progressed();
-    }
-
-    /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */
-    void requireLevel(int level) {
-        beforeDisk();
-        StoreException refusal = host.raiseLevel(level);
-        afterDisk();
-        if (refusal != null) {
-            throw abort(new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write exceeds the limit of " + state.batchBytesMax() + " bytes (--max-batch-bytes), and so"
-                            + " needs level " + level + ": " + refusal.getMessage(),
-                    refusal));
-        }
-    }
-
-    /** Returns the error that ends the run with a failure. */
-    Stop abort(StoreException reason) {
-        failure = reason;
-        return new Stop();
-    }
-
-    // ---- Memory ----
-
-    /** Refuses a command that uses more bytes than a request may, unless it {@link #grows}. */
-    void check(String verb, long bytes) {
-        if (bytes > state.limits().writeBytesMax() && !grows()) {
-            if (spans()) {
-                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax());
-            }
-            state.limits().check(verb, bytes);
-        }
-    }
-
-    /**
-     * Lets a script or a transaction pass a limit of a request. Returns false for any other command, and for one
-     * that spans shards. A pipeline is repeated command by command instead.
-     */
-    boolean grows() {
-        mayGrow = mayGrow == null ? Boolean.valueOf(!spans() && isScriptOrTransaction(command.command)) : mayGrow;
-        if (mayGrow && !large) {
-            needThread();
-            large = true;
-        }
-        return large;
-    }
-
-    private static boolean isScriptOrTransaction(Command command) {
-        return (command.operations().size() > 1 || Operation.shareOf(command.operations()) != null)
-                && command.onFailure() == Command.OnFailure.CONTINUE
-                && command.level() >= ClusterLevel.REDIS
-                && !command.has(EncodedOperation::isInPipeline);
-    }
-
-    boolean isLarge() {
-        return large;
-    }
-
-    /** Returns whether the run has so many keys or bytes that the whole memory of its view matters. */
-    boolean countsView() {
-        return large || claims != null;
-    }
-
-    /** Lets the command hold the memory of its view, or stops the run. */
-    void holdView(long bytes) {
-        viewBytes = bytes;
-        hold(0);
-    }
-
-    /** Returns the memory of a run that needs at least so much for values. */
-    private long withKeys(long bytes) {
-        long own = countsView()
-                ? Math.max(bytes, readBytes + viewBytes) + keptKeyBytes + (claims == null ? 0 : claims.sizeBytes())
-                : bytes;
-        return foreign == null ? own : own + foreign.sizeBytes();
-    }
-
-    /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
-    void holdLess(long bytes) {
-        if (!memory.hasWaited(command)) {
-            memory.reduce(command, withKeys(bytes));
-        }
-    }
-
-    /** Lets the command hold at least so much memory for values, or stops the run. */
-    void hold(long bytes) {
-        ValueMemory.Share share = Objects.requireNonNull(command.valueShare);
-        long all = withKeys(bytes);
-        if (large && all > memory.runBytesMax()) {
-            throw tooLarge(memory.runBytesMax());
-        } else if (!(large ? memory.tryHoldAll(share, all) : memory.tryHold(share, all))) {
-            throw stop(Wait.MEMORY);
-        }
-    }
-
-    private static StoreException tooLarge(long bytesMax) {
-        return new StoreException(
-                StoreException.Kind.TOO_LARGE,
-                "the script or transaction needs more than the limit of " + bytesMax
-                        + " bytes of memory for its keys, changes and reply; nothing was written. "
-                        + (bytesMax < ValueMemory.LARGE_BYTES_MAX
-                                ? "Start the server with a larger --memory"
-                                : "No --memory raises this limit further"));
-    }
-
-    /** Lets the command hold just so much memory for values, or stops the run. */
-    void holdExactly(long bytes) {
-        memory.reduce(command, withKeys(bytes));
-        hold(bytes);
-    }
-
-    /** Returns the error that stops the run. */
-    Stop stop(Wait reason) {
-        wait = wait == null ? reason : wait;
-        return new Stop();
     }
 }

@@ -42,7 +42,7 @@ interface Role {
     }
 
     /** A run has stopped. Returns whether the command waits as usual. */
-    default boolean stopped(PriorState.Wait wait) {
+    default boolean stopped(RunBudget.Wait wait) {
         return true;
     }
 

@@ -92,7 +92,7 @@ final class Run {
                     applyOperations();
                 }
             }
-        } catch (PriorState.Stop stop) {
+        } catch (RunBudget.Stop stop) {
             if (prior.failure != null) { // Otherwise the prior state tells what the command waits for.
                 fail(prior.failure);
             }

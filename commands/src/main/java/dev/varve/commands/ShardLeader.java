@@ -56,7 +56,7 @@ public final class ShardLeader {
     record Rows(Descriptor descriptor, List<Participant.Found> prepared, List<Coordinator.Decision> decisions) {}
 
     final int id;
-    final WriteSequencer.Steps steps;
+    final ShardSteps steps;
     final ShardCalls calls;
 
     /** The share of the {@linkplain ShardCalls#waitingThreads waiting threads} for the runs of spanning writes. */
@@ -85,7 +85,7 @@ public final class ShardLeader {
     @Nullable
     PlantedBug bug;
 
-    ShardLeader(int id, WriteSequencer.Steps steps, ShardCalls calls, Group group, ThreadShare runs) {
+    ShardLeader(int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs) {
         this.id = id;
         this.steps = steps;
         this.calls = calls;

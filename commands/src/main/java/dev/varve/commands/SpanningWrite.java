@@ -38,7 +38,7 @@ final class SpanningWrite implements Role {
     }
 
     private final ShardLeader leader;
-    private final WriteSequencer.Steps steps;
+    private final ShardSteps steps;
     private final Coordinator coordinator;
     private final PendingCommand pending;
     private int attempts;
@@ -205,11 +205,11 @@ final class SpanningWrite implements Role {
     }
 
     @Override
-    public boolean stopped(PriorState.Wait wait) {
-        if (wait == PriorState.Wait.SHARD) {
+    public boolean stopped(RunBudget.Wait wait) {
+        if (wait == RunBudget.Wait.SHARD) {
             repeat(locks().setback());
             return false;
-        } else if (wait != PriorState.Wait.COMMIT) { // A commit needs no lock and no memory.
+        } else if (wait != RunBudget.Wait.COMMIT) { // A commit needs no lock and no memory.
             abort();
         }
         return true;

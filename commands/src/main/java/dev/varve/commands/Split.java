@@ -32,7 +32,7 @@ final class Split implements Role {
     private static final int LAST_OF_ROOT = 15;
 
     private final ShardLeader leader;
-    private final WriteSequencer.Steps steps;
+    private final ShardSteps steps;
     private final Descriptor parent;
     private final long beganNanos;
     final PendingCommand command;

@@ -1,0 +1,149 @@
+package dev.varve.commands;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory of one {@link Run}. It reserves that memory in the {@link ValueMemory}, and lets a script or transaction
+ * pass the limits of a request. It is a superclass of {@link PriorState}, so that a write allocates no object for it.
+ * Not thread-safe.
+ */
+abstract class RunMemory extends RunBudget {
+
+    private final ValueMemory memory;
+
+    /** The size of the values that the run keeps. */
+    long readBytes;
+
+    /** Null until the operations have computed so many keys that the run claims further ones. */
+    @Nullable
+    KeyClaims claims;
+
+    /** The memory of the claimed keys that the run keeps, and of those that expire first. */
+    long keptKeyBytes;
+
+    /** Null unless the store is a shard. Set before the run begins. */
+    @Nullable
+    ForeignKeys foreign;
+
+    /** The memory of the view, once it {@linkplain #countsView counts}. */
+    private long viewBytes;
+
+    /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
+    private boolean large;
+
+    /** Whether it may do so; null until that matters. */
+    private @Nullable Boolean mayGrow;
+
+    RunMemory(PendingCommand command, StateReader state, Host host, ValueMemory memory, boolean slow, int steps) {
+        super(command, state, host, slow, steps);
+        this.memory = memory;
+    }
+
+    /** Returns whether the run belongs to a spanning write. */
+    boolean spans() {
+        return foreign != null && foreign.spans();
+    }
+
+    /** Refuses a command that uses more bytes than a request may, unless it {@link #grows}. */
+    void check(String verb, long bytes) {
+        if (bytes > state.limits().writeBytesMax() && !grows()) {
+            if (spans()) {
+                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax());
+            }
+            state.limits().check(verb, bytes);
+        }
+    }
+
+    /**
+     * Lets a script or a transaction pass a limit of a request. Returns false for any other command, and for one
+     * that spans shards. A pipeline is repeated command by command instead.
+     */
+    boolean grows() {
+        mayGrow = mayGrow == null ? Boolean.valueOf(!spans() && isScriptOrTransaction(command.command)) : mayGrow;
+        if (mayGrow && !large) {
+            needThread();
+            large = true;
+        }
+        return large;
+    }
+
+    private static boolean isScriptOrTransaction(Command command) {
+        return (command.operations().size() > 1 || Operation.shareOf(command.operations()) != null)
+                && command.onFailure() == Command.OnFailure.CONTINUE
+                && command.level() >= ClusterLevel.REDIS
+                && !command.has(EncodedOperation::isInPipeline);
+    }
+
+    boolean isLarge() {
+        return large;
+    }
+
+    /** Returns whether the run has so many keys or bytes that the whole memory of its view matters. */
+    boolean countsView() {
+        return large || claims != null;
+    }
+
+    /** Lets the command hold the memory of its view, or stops the run. */
+    void holdView(long bytes) {
+        viewBytes = bytes;
+        hold(0);
+    }
+
+    /** Returns the memory of a run that needs at least so much for values. */
+    private long withKeys(long bytes) {
+        long own = countsView()
+                ? Math.max(bytes, readBytes + viewBytes) + keptKeyBytes + (claims == null ? 0 : claims.sizeBytes())
+                : bytes;
+        return foreign == null ? own : own + foreign.sizeBytes();
+    }
+
+    /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
+    void holdLess(long bytes) {
+        if (!memory.hasWaited(command)) {
+            memory.reduce(command, withKeys(bytes));
+        }
+    }
+
+    /** Lets the command hold at least so much memory for values, or stops the run. */
+    void hold(long bytes) {
+        ValueMemory.Share share = Objects.requireNonNull(command.valueShare);
+        long all = withKeys(bytes);
+        if (large && all > memory.runBytesMax()) {
+            throw tooLarge(memory.runBytesMax());
+        } else if (!(large ? memory.tryHoldAll(share, all) : memory.tryHold(share, all))) {
+            throw stop(Wait.MEMORY);
+        }
+    }
+
+    private static StoreException tooLarge(long bytesMax) {
+        return new StoreException(
+                StoreException.Kind.TOO_LARGE,
+                "the script or transaction needs more than the limit of " + bytesMax
+                        + " bytes of memory for its keys, changes and reply; nothing was written. "
+                        + (bytesMax < ValueMemory.LARGE_BYTES_MAX
+                                ? "Start the server with a larger --memory"
+                                : "No --memory raises this limit further"));
+    }
+
+    /** Lets the command hold just so much memory for values, or stops the run. */
+    void holdExactly(long bytes) {
+        memory.reduce(command, withKeys(bytes));
+        hold(bytes);
+    }
+
+    /** Stops a run that is outside a share of the read pool, so that large writes leave threads for other work. */
+    void needLargeShare() {
+        if (command.largeRuns == null && Operation.shareOf(command.command.operations()) == null) {
+            command.largeRuns = host.largeRuns();
+            command.largeOperation = operation;
+            memory.reduce(command, 0);
+            throw stop(Wait.THREAD);
+        }
+        needThread();
+    }
+}
