@@ -20,12 +20,12 @@ import java.util.concurrent.TimeUnit;
 /**
  * The home's side of the protocol between shards. It starts a {@link SpanningWrite} for each command with foreign keys,
  * and knows the outcome of every attempt. After a decision it takes the steps 5 and 6 of
- * {@code docs/architecture-shards.md}: it has the participants finish, and then forgets the decision. Guarded by the
- * sequencer's lock.
+ * {@code docs/architecture-shards.md}: it asks the participants to finish, and then forgets the decision. Guarded by
+ * the sequencer's lock.
  */
 final class Coordinator {
 
-    /** A participant that has not confirmed its finish is told again after this time. */
+    /** A participant that has not confirmed its finish gets the outcome again after this time. */
     private static final long REPEAT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** One write forgets so many decisions. */

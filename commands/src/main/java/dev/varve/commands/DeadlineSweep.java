@@ -65,7 +65,7 @@ final class DeadlineSweep {
         this(state, _ -> false);
     }
 
-    /** @param foreign tells the keys of other shards, which count as absent */
+    /** @param foreign accepts the keys of other shards, which count as absent */
     DeadlineSweep(StateReader state, Predicate<byte[]> foreign) {
         this.state = state;
         this.foreign = foreign;

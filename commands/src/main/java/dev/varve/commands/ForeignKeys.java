@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one {@link Run} in a shard knows of the other shards. A run without locks stops at its first foreign key, and
+ * The access of one {@link Run} to the keys of other shards. A run without locks stops at its first foreign key, and
  * its command becomes a {@link SpanningWrite}. Not thread-safe.
  */
 final class ForeignKeys {

@@ -30,7 +30,7 @@ final class HeldLock implements Role {
     enum State {
         WAITING,
         HELD,
-        /** The prepared row is in flight, or the log has not told whether its write or its finish is committed. */
+        /** The prepared row is in flight, or the log has not reported whether its write or its finish is committed. */
         PREPARING,
         PREPARED,
         FINISHING,

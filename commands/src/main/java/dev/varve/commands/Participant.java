@@ -45,7 +45,7 @@ final class Participant {
 
     private static final long ASK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A caller that has waited so long for a lock is told to ask again. So no call takes long. */
+    /** A caller that has waited so long for a lock gets a reply, and asks again. So no call takes long. */
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private static final ShardReply DONE = new ShardReply.Done(0);
@@ -178,7 +178,7 @@ final class Participant {
                         lock.unnamedBytes + (1 + PendingCommand.LOG_COPIES) * sliceBytes);
     }
 
-    /** Passes a lock to an action if it is valid. Otherwise it tells the caller that the lock is lost. */
+    /** Passes a lock to an action if it is valid. Otherwise it replies that the lock is lost. */
     void withLock(AttemptId attempt, LockId id, Consumer<ShardReply> caller, Consumer<HeldLock> action) {
         HeldLock lock = locks.get(attempt);
         if (lock != null
@@ -371,7 +371,7 @@ final class Participant {
 
     // ---- Time ----
 
-    /** Does what is due by time. Returns whether locks are left. */
+    /** Runs the timed tasks that are due. Returns whether locks are left. */
     boolean tick(long nowNanos) {
         for (HeldLock lock : List.copyOf(locks.values())) {
             if (lock.isPrepared()) {
@@ -423,8 +423,8 @@ final class Participant {
         StoreException stalled = new StoreException(
                 StoreException.Kind.BLOCKED,
                 "a key is locked by a write across shards, whose outcome shard " + lock.attempt.home()
-                        + " has not told for more than two seconds; nothing was written. Try again when that shard has"
-                        + " a leader (`varve shards list`)");
+                        + " has not reported for more than two seconds; nothing was written. Try again when that shard"
+                        + " has a leader (`varve shards list`)");
         waiters.forEach(waiter -> steps.refuse(waiter, stalled));
         HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(stalled));
     }

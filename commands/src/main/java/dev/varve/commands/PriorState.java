@@ -606,7 +606,7 @@ final class PriorState extends RunMemory {
 
     // ---- Large writes ----
 
-    /** Returns what writes rows ahead of the command. */
+    /** Returns the writer of the command's pieces. */
     PieceWriter pieces() {
         pieces = pieces == null ? new PieceWriter(command, this, host, state) : pieces;
         return pieces;

@@ -23,7 +23,7 @@ final class Progress {
 
     private static final long NEVER = Long.MIN_VALUE;
 
-    /** What a command does that is first on all its keys. */
+    /** The state of a command that is first on all its keys. */
     enum State {
         RUNNING,
         AWAITS_THREAD,
@@ -34,7 +34,7 @@ final class Progress {
         OTHER
     }
 
-    /** When the runs have last advanced that hold a thread, a thread of a share, and memory. */
+    /** The latest progress of the runs that hold a thread, a thread of a share, and memory. */
     record Runs(long any, long inShare, long withMemory) {
 
         static final Runs NONE = new Runs(NEVER, NEVER, NEVER);
@@ -50,7 +50,10 @@ final class Progress {
     volatile State state = State.OTHER;
     private volatile long nanos = NEVER;
 
-    /** Notes that the run has advanced. Returns true if it had not for a while, so that its sender may be anxious. */
+    /**
+     * Notes that the run has advanced. Returns true if it had not for a while, so that its sender may be about to time
+     * out.
+     */
     boolean advance(long nowNanos) {
         long before = nanos;
         nanos = nowNanos;
@@ -75,7 +78,7 @@ final class Progress {
     }
 
     /**
-     * Passes the progress of the runs on to the commands that wait for them, and tells all observers.
+     * Passes the progress of the runs on to the commands that wait for them, and notifies all observers.
      *
      * @param waiting in the order of their entry, so that each comes after those ahead of it on its keys
      * @param others the runs of other shards, which use the same threads and memory

@@ -48,7 +48,7 @@ public interface Proposer {
     default void exceed(long floor) {}
 
     /**
-     * Sets what limits the settled revision of a shard. Called before the first write. Without this call the log has
+     * Sets the limit for the settled revision of a shard. Called before the first write. Without this call the log has
      * no prepares.
      *
      * @param oldestPrepare read within each {@link PreparedWrite#submit}. It returns a revision that is not above that
@@ -67,7 +67,7 @@ public interface Proposer {
     }
 
     /**
-     * Checks a batch against the limits, and returns its frames. A spanning write deals them out to its shards, which
+     * Checks a batch against the limits, and returns its frames. A spanning write divides them among its shards, which
      * write them as {@link SystemRows} without a batch.
      */
     @SuppressWarnings("exports") // The formats are exported only to some modules.
@@ -85,7 +85,7 @@ public interface Proposer {
     @SuppressWarnings("exports") // The formats are exported only to some modules.
     default void reserve(SpaceClaim claim, long bytes) {}
 
-    /** Gives back space that was reserved. */
+    /** Releases reserved space. */
     default void release(long bytes) {}
 
     /** Returns whether the disks of other nodes are so full that only writes which free space are taken. */

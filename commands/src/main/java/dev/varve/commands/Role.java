@@ -26,12 +26,12 @@ interface Role {
         return null;
     }
 
-    /** Returns what encodes the write of a new run. */
+    /** Returns the proposer that encodes the write of a new run. */
     default Proposer proposer(Proposer log) {
         return log;
     }
 
-    /** Returns what makes the slow runs. Called without the lock. */
+    /** Returns the executor for the slow runs. Called without the lock. */
     default Executor threads(Executor pool) {
         return pool;
     }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One attempt to decide a command: it checks the name and the conditions, applies the operations, and encodes the
- * changes. Nobody sees what a run does, so the sequencer may drop it and start again. It ends with {@link #effects} to
+ * changes. A run has no visible effect, so the sequencer may drop it and start again. It ends with {@link #effects} to
  * propose, with an {@link #answer} that needs no write, or because its {@link PriorState} has stopped it.
  *
  * <p>One thread at a time uses a run, and the sequencer's lock hands it over.
@@ -93,7 +93,7 @@ final class Run {
                 }
             }
         } catch (RunBudget.Stop stop) {
-            if (prior.failure != null) { // Otherwise the prior state tells what the command waits for.
+            if (prior.failure != null) { // Otherwise the prior state records what the command waits for.
                 fail(prior.failure);
             }
         } catch (StoreException e) {

@@ -148,7 +148,7 @@ abstract class RunBudget implements ReadCosts {
         host.progressed(command, afterWait());
     }
 
-    /** Ends a wait that began with {@link #beforeDisk}, and that may have been in vain. Returns the time. */
+    /** Ends a wait that began with {@link #beforeDisk}, which may have brought no progress. Returns the time. */
     long afterWait() {
         long now = state.nanos();
         diskNanos += now - diskSinceNanos;

@@ -50,7 +50,7 @@ public final class SequencerMemory {
     /** See {@link Admission#isCrowded}. */
     volatile boolean crowded;
 
-    /** Each sequencer, as what spreads the progress of runs to its waiting commands. */
+    /** For each sequencer, the callback that spreads the progress of runs to its waiting commands. */
     private final List<Consumer<Progress.Runs>> sequencers = new CopyOnWriteArrayList<>();
 
     /** The progress that has not been spread yet. */
@@ -106,7 +106,10 @@ public final class SequencerMemory {
         sequencers.remove(sequencer);
     }
 
-    /** Notes the progress of some runs, and tells all sequencers if it is time to. The caller holds no lock of one. */
+    /**
+     * Notes the progress of some runs, and notifies all sequencers if it is time to. The caller holds no sequencer's
+     * lock.
+     */
     void advanced(Progress.Runs runs, long nowNanos) {
         if (!shared) {
             return;

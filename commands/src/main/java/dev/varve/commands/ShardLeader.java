@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardLeader {
 
-    /** The pause between two looks at what is due by time. */
+    /** The pause between two checks for timed tasks. */
     private static final long TICK_MILLIS = 250;
 
     /** The Raft group of the shard. No method may block. */
@@ -45,7 +45,7 @@ public final class ShardLeader {
         /** Returns the term in which this node leads, or 0. */
         long term();
 
-        /** Makes a ReadIndex round, and tells whether it has succeeded. It may succeed on any node. */
+        /** Makes a ReadIndex round, and reports whether it has succeeded. It may succeed on any node. */
         void readIndex(Consumer<Boolean> succeeded);
 
         /** Lets another node lead, since this one cannot read the rows that a leader needs. */
@@ -236,7 +236,7 @@ public final class ShardLeader {
         if (after != null) {
             adopt(after);
         } else if (failure != null && failure.outcomeUnknown()) {
-            refusal = notLeading(); // Nobody here knows the range. The epoch ends soon.
+            refusal = notLeading(); // This node does not know the range. The epoch ends soon.
         }
     }
 
@@ -289,7 +289,7 @@ public final class ShardLeader {
         steps.waiting().awaitTurn(pending);
     }
 
-    /** Returns what a new run knows of other shards, or null if there are none. */
+    /** Returns a new run's access to other shards, or null if there are none. */
     @Nullable
     ForeignKeys foreignKeys(PendingCommand pending, PriorState prior) {
         return descriptor.isSharded()

@@ -323,7 +323,7 @@ final class SpanningWrite implements Role {
         } else {
             steps.memory().reduce(pending, 0);
             steps.waiting().dequeue(pending);
-            // Commands that have lacked each other's memory must not return together.
+            // Commands that have competed for memory must not retry at the same time.
             leader.after(pauseMillis + steps.state().random().nextLong(pauseMillis / 2 + 1), () -> {
                 if (!ended) {
                     steps.waiting().awaitTurn(pending);

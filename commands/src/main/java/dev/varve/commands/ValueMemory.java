@@ -60,7 +60,7 @@ final class ValueMemory {
     /** Whether {@link #granted} has commands, for callers that need not take the lock otherwise. */
     private volatile boolean hasGranted;
 
-    /** What {@link #count} has charged. */
+    /** The bytes that {@link #count} has charged. */
     @GuardedBy("node")
     private long copiedBytes;
 
@@ -140,7 +140,7 @@ final class ValueMemory {
 
     @GuardedBy("node")
     private boolean tryTake(Share share, long bytes) {
-        if (share.isLarge) { // Those that wait must not stop a run that has begun.
+        if (share.isLarge) { // Waiting commands must not stop a run that has begun.
             return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
         } else if (bytes <= commandBytesMax) {
             return (share.overdraws && budget.waiting() == 0)

@@ -30,7 +30,7 @@ public interface WaitObserver {
 
     /**
      * The command has advanced at this time, or the work for which it waits has. Called some times a second while long
-     * work goes on, also with a time that was told before.
+     * work goes on, also with a time that was reported before.
      */
     default void advanced(long nanos) {}
 

@@ -122,7 +122,7 @@ public final class WriteSequencer {
         this(state, proposer, pool, new SequencerMemory(state, limits, valueBytes));
     }
 
-    /** Creates one of the sequencers of a node. Its owner must {@linkplain #leave give back} its share. */
+    /** Creates one of the sequencers of a node. Its owner must {@linkplain #leave release} its share. */
     public WriteSequencer(StateReader state, Proposer proposer, Executor pool, SequencerMemory node) {
         SequencerLimits limits = node.limits;
         this.state = state;
@@ -334,7 +334,7 @@ public final class WriteSequencer {
         }
     }
 
-    /** Gives back this suspended sequencer's share of the node. Proposed writes give back theirs when they end. */
+    /** Releases this suspended sequencer's share of the node. Proposed writes release theirs when they end. */
     public void leave() {
         memory.node().leave(spreading);
         memory.close();

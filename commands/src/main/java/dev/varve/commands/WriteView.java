@@ -48,7 +48,7 @@ final class WriteView extends LimitedView {
     /** The memory of an open collection. Its decoded head takes about three times its stored size on top. */
     private static final int OPENED_BYTES = 400;
 
-    /** What the frame of a deadline row takes besides the key. */
+    /** The size of the frame of a deadline row, without the key. */
     private static final int DEADLINE_ROW_BYTES = StoreOptions.CHANGE_BYTES + 2 * Long.BYTES + 1;
 
     private final Sender sender;
@@ -59,21 +59,21 @@ final class WriteView extends LimitedView {
     /** The collections that operations have opened or created, unless they are replaced since. Null if none. */
     private @Nullable Map<HeldKey, Opened> opened;
 
-    /** Those of them whose changes would fill a piece, and that have written none. Null if none. */
+    /** The open collections whose changes would fill a piece, and that have written no piece. Null if none. */
     private @Nullable Set<Opened> large;
 
-    /** What the changed keys take in the write, besides their values. */
+    /** The size of the changed keys in the write, without their values. */
     private long keyBytes;
 
-    /** What the deadline rows of the changed keys take in the write. */
+    /** The size of the changed keys' deadline rows in the write. */
     private long deadlineBytes;
 
-    /** The memory of the {@link #opened} collections, besides what they take in the write. */
+    /** The memory of the {@link #opened} collections, besides their bytes in the write. */
     private long openedBytes;
 
     private long messageBytes;
 
-    /** Null until the first scan. From then on it is told of each changed key. */
+    /** Null until the first scan. From then on it is notified of each changed key. */
     private @Nullable KeyScan scan;
 
     private @Nullable DeadRows deadRows;
@@ -652,7 +652,7 @@ final class WriteView extends LimitedView {
         }
     }
 
-    /** Returns what the deadline rows take in the write. */
+    /** Returns the size of the deadline rows in the write. */
     long deadlineBytes() {
         return deadlineBytes;
     }

@@ -299,7 +299,7 @@ final class SimulatedClients {
         cluster.after((double) millis, () -> letExpire(key));
     }
 
-    /** Lets the leader log its time or delete the key, and looks who has seen the key too late. */
+    /** Lets the leader log its time or delete the key, and checks that no client has seen the key too late. */
     private void letExpire(String key) {
         SimulatedReplica replica = cluster.groupWith(bytes(key)).believedLeader();
         if (replica != null) {

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The Raft group of one shard in {@link SimulatedShards}: its committed log, and who leads. It checks revisions. */
+/** The Raft group of one shard in {@link SimulatedShards}: its committed log, and its leader. It checks revisions. */
 final class SimulatedGroup {
 
     /** One write, or a raise without frames. */

@@ -91,7 +91,7 @@ final class SimulatedShards {
     /** The commit revision of the last write of each key. */
     final Map<String, Long> commitRevisions = new HashMap<>();
 
-    /** What the root knows. Nodes learn from it only now and then. */
+    /** The root's catalogue. Nodes learn from it only now and then. */
     final Node catalogue = new Node();
 
     /** If set, the shards that are split off from now on lie on one node, and share this memory. */
@@ -368,7 +368,7 @@ final class SimulatedShards {
         });
     }
 
-    /** What one node knows of the shards, and how it calls them. */
+    /** One node's view of the shards, and its calls to them. */
     final class Node implements ShardCalls {
         private final Map<Integer, Descriptor> known = new TreeMap<>();
 

@@ -37,7 +37,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
 
     static final int BATCH_BYTES_MAX = 64 << 10;
 
-    /** Nobody may use the keys that end so. */
+    /** Keys with this suffix are forbidden to all users. */
     static final String FORBIDDEN = "/secret";
 
     private static final long FIRST_MICROS = 1_000_000_000;

@@ -358,7 +358,7 @@ class SpanningWriteTest {
         assertThat(write(puts("r")).committed).isPositive();
         assertThat(waiting.given).isFalse();
 
-        assertThat(failure(await(waiting))).hasMessageContaining("whose outcome shard 1 has not told");
+        assertThat(failure(await(waiting))).hasMessageContaining("whose outcome shard 1 has not reported");
         assertThat(failure(write(puts("i", "q"))).kind()).isEqualTo(StoreException.Kind.BLOCKED);
 
         cluster.dropped = (shard, request) -> false;

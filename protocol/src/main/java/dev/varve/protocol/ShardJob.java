@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param number counts the jobs of the cluster
  * @param kind {@code enable}, {@code split}, {@code move} or {@code refill}
- * @param step what it does now; {@value #DONE} or {@value #CANCELLED} once it has ended
+ * @param step its current step; {@value #DONE} or {@value #CANCELLED} once it has ended
  * @param shard the shard that is split or moved; 0 while enabling
  * @param child the new shard; null in a move
  * @param key the first key of the new shard; null unless a shard is split

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A string that a command reads, and may change.
  *
- * @param bytes empty if the key does not exist. Nobody may modify them. Zeros may follow a borrowed string
+ * @param bytes empty if the key does not exist. They must not be modified. Zeros may follow a borrowed string
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 record StringValue(byte[] key, boolean exists, byte[] bytes, int length, long deadlineMicros) {

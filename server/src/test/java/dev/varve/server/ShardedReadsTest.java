@@ -84,7 +84,7 @@ class ShardedReadsTest {
     private ShardedCluster cluster;
     private int attempts;
 
-    /** What went wrong in reads while shards were enabled, split and moved. */
+    /** The failures of reads while shards were enabled, split and moved. */
     private final Queue<String> faults = new ConcurrentLinkedQueue<>();
 
     /** The keys of a range that began before shards were enabled, and was streamed after the trim. */
@@ -500,7 +500,7 @@ class ShardedReadsTest {
         }
     }
 
-    /** Prepares a put. The home never tells the outcome, since it has not reached the term of the attempt. */
+    /** Prepares a put. The home never reports the outcome, since it has not reached the term of the attempt. */
     private AttemptId prepare(String key) {
         AttemptId attempt = new AttemptId(cluster.shardOf("z"), Long.MAX_VALUE, ++attempts);
         ShardReply.Locked locked = (ShardReply.Locked)

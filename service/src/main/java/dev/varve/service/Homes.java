@@ -10,7 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Tells a protocol where its commands lie, so that it can keep their order. A split may change any answer at once.
+ * Finds the shards of commands, so that a protocol can keep their order. A split may change any answer at once.
  * Thread-safe.
  */
 public final class Homes {

@@ -214,7 +214,7 @@ final class KeyCounter {
             return taken;
         }
 
-        /** Returns for whom the next update runs; null if nobody waits. */
+        /** Returns the tenant of the next update; null if no request waits. */
         private synchronized @Nullable Tenant nextTenant() {
             isRunning = !waiting.isEmpty();
             return isRunning ? waiting.getFirst().tenant : null;

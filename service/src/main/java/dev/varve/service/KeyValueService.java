@@ -99,7 +99,7 @@ public final class KeyValueService {
 
     // ---- Writes ----
 
-    /** Tells in which shards commands lie. */
+    /** Returns the lookup of the commands' shards. */
     public Homes homes() {
         return homes;
     }

@@ -27,7 +27,7 @@ abstract class PooledRequest implements ReadRequest {
     final void take(Runnable step) {
         try {
             step.run();
-        } catch (RuntimeException | Error e) { // Somebody waits for the read all the same.
+        } catch (RuntimeException | Error e) { // The read must still be answered.
             failed(ServiceException.ofRead(e));
         }
     }

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What the messages of all reads between nodes have in common: {@code docs/formats/shard-reads.md}. */
+/** The common fields of the messages for reads between nodes: {@code docs/formats/shard-reads.md}. */
 final class ReadCodec {
 
     // ---- The kinds of reads ----

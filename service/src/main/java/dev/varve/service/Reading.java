@@ -51,7 +51,7 @@ final class Reading implements ReadRequest {
     final ReadTerms terms;
     private final ReadRequest request;
 
-    /** Null if nobody repeats the read. Then its caller checks the descriptor. */
+    /** Null if the read is never repeated. Then its caller checks the descriptor. */
     private final @Nullable RoutedRead routed;
 
     /** Null on a single server. */

@@ -191,7 +191,7 @@ final class RemoteSnapshot implements StoredKeys {
         private final int lengthMax;
         private final Deque<Entry> ahead = new ArrayDeque<>();
 
-        /** What follows the entries that were fetched; null if nothing does. */
+        /** The range after the fetched entries; null at the end. */
         private @Nullable KeyRange rest;
 
         private int entriesMax = FIRST_ENTRIES;

@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the reads of one node share in order to reach the shards: {@code docs/architecture-shards.md}. Without shards it
+ * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Without shards it
  * sets no timer, and sends nothing. Thread-safe.
  */
 public final class ShardReads {
@@ -182,7 +182,7 @@ public final class ShardReads {
     /**
      * Takes memory for work that must not wait for it: it holds locks, or memory on another node.
      *
-     * @return what frees the memory, or null if there is none
+     * @return the task that frees the memory, or null if there is none
      */
     @Nullable
     Runnable tryHold(Tenant tenant, long bytes) {

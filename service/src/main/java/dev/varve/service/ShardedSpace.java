@@ -34,7 +34,7 @@ public final class ShardedSpace {
     private static final SpaceUsage LATE = new SpaceUsage(0, 0, false, false, 0, List.of());
 
     /**
-     * What is counted.
+     * The parameters of a count.
      *
      * @param separator empty for a slash or a colon
      * @param deadlineNanos when to stop with an incomplete result

@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the calls that the reads of this node have under way to each shard. A callee takes only so many calls and
- * bytes of one node, whoever has caused them. So the slow reads of one user could otherwise keep out all other reads,
- * and the locks of spanning writes. Thread-safe.
+ * bytes of one node, for all its users together. So the slow reads of one user could otherwise keep out all other
+ * reads, and the locks of spanning writes. Thread-safe.
  */
 public final class ReadPlaces {
 
@@ -26,7 +26,7 @@ public final class ReadPlaces {
     /**
      * Takes the places for a call. A read that gets none tries again after a pause.
      *
-     * @return what must run once when the call has ended, or null if the tenant has its share
+     * @return the task to run once when the call has ended, or null if the tenant has its share
      */
     public @Nullable Runnable tryTake(int shard, Tenant tenant, int bytes) {
         FairBudget places = byShard.computeIfAbsent(shard, _ -> new FairBudget(PLACES, PLACES / 4));

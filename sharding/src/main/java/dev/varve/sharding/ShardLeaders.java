@@ -19,8 +19,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the leaders of the shards, also of those without a replica on this node. It asks the replicas of a shard, and
- * only while somebody needs the answer. A leader is <em>confirmed</em> once it has said itself that it decides
+ * Finds the leaders of the shards, also of those without a replica on this node. It asks the replicas of a shard, but
+ * only while a request needs the answer. A leader is <em>confirmed</em> once it has itself reported that it decides
  * commands. Of two such nodes, the one with the higher term counts. Thread-safe, and never blocks.
  */
 final class ShardLeaders {
@@ -112,7 +112,7 @@ final class ShardLeaders {
         return known != null ? known : searches.computeIfAbsent(shard, Search::new);
     }
 
-    /** What is known of one shard. */
+    /** The known leader of one shard. */
     private final class Search {
 
         private final int shard;

@@ -53,10 +53,10 @@ public final class ShardRouter {
     /** Null until the root has started. */
     private volatile @Nullable Root root;
 
-    /** What is needed of the latest replica of the root, also after its end. */
+    /** The parts of the root's latest replica that stay in use after its end. */
     private record Root(GroupRequests requests, int writeBytesMax) {}
 
-    /** What calls one shard. It ends with the port of its transport. */
+    /** The caller of one shard. It ends with the port of its transport. */
     private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {}
 
     /** Must be called before the first replica starts. */
@@ -135,7 +135,7 @@ public final class ShardRouter {
         private final long deadlineNanos;
         private final Consumer<Outcome> callback;
 
-        /** What the last router has returned; null if the write has not been sent yet. */
+        /** The command as the last router has returned it; null if the write has not been sent yet. */
         private @Nullable MovedCommand moved;
 
         private final AtomicBoolean ended = new AtomicBoolean();

@@ -92,7 +92,8 @@ public class Store implements AutoCloseable {
     }
 
     /**
-     * Creates what the stores of a node share. The options of a lone store then hold for all of them together.
+     * Creates the resources that the stores of a node share. The options of a lone store then hold for all of them
+     * together.
      *
      * @param root the directory of the root's store
      * @hidden

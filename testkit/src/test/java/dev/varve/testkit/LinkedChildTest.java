@@ -46,7 +46,7 @@ class LinkedChildTest {
     private final Environment machine = simulated.environment();
     private final ShardDirectories shards = new ShardDirectories(machine, DATA);
 
-    /** What the parent has at the split. */
+    /** The parent's contents at the split. */
     private List<String> contents = List.of();
 
     private long splitIndex;

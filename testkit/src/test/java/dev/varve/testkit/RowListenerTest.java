@@ -17,7 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What a listener learns about a row that is put, on a node where nobody reads. */
+/** The listener's view of a row that is put, on a node without readers. */
 class RowListenerTest implements RowListener {
 
     private static final byte[] ROW = RowKeys.prefix(new byte[] {'k'});

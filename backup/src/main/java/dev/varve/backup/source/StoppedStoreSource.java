@@ -104,7 +104,7 @@ public final class StoppedStoreSource implements BackupSource {
         try (Store store = open(above)) {
             StateMachine state = store.state();
             applyLog(state);
-            state.flush(); // Nobody writes, so this checkpoint has all entries.
+            state.flush(); // The store gets no writes, so this checkpoint has all entries.
             HeldFiles checkpoint = state.hold("store", false);
             if (!checkpoint.contents().state().isWhole()) {
                 throw new IOException(

@@ -155,7 +155,7 @@ public final class DevClusterCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Returns a line for each shard; none if the command is told to stop meanwhile. */
+    /** Returns a line for each shard; none if the command is stopped meanwhile. */
     private List<String> arrangeShards(int count, CountDownLatch stop) throws IOException {
         ConnectionOptions connection = new ConnectionOptions(console.environment());
         // A change is refused until all replicas have caught up, which takes a while on a busy machine.

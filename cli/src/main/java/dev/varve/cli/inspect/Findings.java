@@ -54,7 +54,7 @@ final class Findings {
         damage(file, 0, "it cannot be read: " + (e.getMessage() == null ? e : e.getMessage()));
     }
 
-    /** Something worth knowing that is no damage. The text begins with the name of a file. */
+    /** Adds a note that is not about damage. The text begins with the name of a file. */
     void note(String text) {
         notes.add(directory + text);
     }

@@ -95,7 +95,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
                         + " that, add --preview. Nothing was changed.");
             }
             if (!yes && !console.canAsk()) {
-                throw new Usage("Nobody can confirm this, because standard input is not a terminal. If you mean it, add"
+                throw new Usage("Cannot ask for confirmation, because standard input is not a terminal. To confirm, add"
                         + " --yes. Nothing was changed.");
             }
             return run(this::enable);
@@ -119,7 +119,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
     @Command(
             name = "split",
             description = {
-                "Splits a shard in two, and waits for that.",
+                "Splits a shard in two, and waits for the result.",
                 "The new shard gets the keys from KEY on, and stays on the same nodes. Requests go on.",
                 OUTPUT
             })
@@ -162,7 +162,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
     @Command(
             name = "move",
             description = {
-                "Moves the replica of a shard from one node to another, and waits for that.",
+                "Moves the replica of a shard from one node to another, and waits for the result.",
                 "Requests go on. The source need not run. Without --from a replica is added, and without --to one is"
                         + " removed.",
                 OUTPUT

@@ -30,7 +30,7 @@ public final class TrialShards {
     public static List<String> arrange(ShardClient shards, int count) throws IOException {
         ShardStatus status = shards.await("The nodes do not list their shards", list -> true);
         for (ShardJob job : status.jobs()) {
-            if (job.isRunning()) { // Of an earlier start.
+            if (job.isRunning()) { // The job is from an earlier start.
                 shards.follow(job);
             }
         }

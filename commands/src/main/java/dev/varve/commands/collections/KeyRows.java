@@ -60,7 +60,7 @@ public final class KeyRows implements Rows {
     private final ReadCosts costs;
     private final Owner owner;
 
-    /** What earlier writes have left; null if this command has created the collection. */
+    /** The rows that earlier writes have left; null if this command has created the collection. */
     private final @Nullable RowSource below;
 
     /** Created on demand, since most small collections have no row outside the head. */

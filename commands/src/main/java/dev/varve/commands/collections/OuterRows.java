@@ -15,7 +15,7 @@ final class OuterRows {
     private final Generation generation;
     private final ReadCosts costs;
 
-    /** What earlier writes and the pieces have left; null while a new collection has no piece. */
+    /** The rows that earlier writes and the pieces have left; null while a new collection has no piece. */
     private @Nullable RowSource below;
 
     /** The changes that are in no piece yet. */

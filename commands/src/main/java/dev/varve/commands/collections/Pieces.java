@@ -1,7 +1,7 @@
 package dev.varve.commands.collections;
 
 /**
- * Writes rows ahead of their command, under a generation that no head names yet. So nobody sees them before the write
+ * Writes rows ahead of their command, under a generation that no head names yet. So they are invisible until the write
  * of the command sets the head. Any method may stop the operation by an {@link Error}.
  */
 public interface Pieces {

@@ -70,7 +70,7 @@ final class RowCounter {
     private final class Walk {
         private final boolean descending;
 
-        /** What remains of the range. */
+        /** The rest of the range. */
         private byte[] from;
 
         private byte[] to;

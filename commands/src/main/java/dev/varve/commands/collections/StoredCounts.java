@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Counts exist for the rows of one generation whose suffixes begin with the same byte. Commands count the rows that
  * they need, each at its snapshot. The thread that applies entries keeps the counts up to date. It never waits for the
- * disk or for a scan: if memory does not tell whether a row existed, its bucket becomes a gap.
+ * disk or for a scan: if memory does not show whether a row existed, its bucket becomes a gap.
  *
  * <p>Thread-safe. No read of the store happens under the lock, which is that of the node.
  */
@@ -58,7 +58,7 @@ public final class StoredCounts {
     /** Further rows of one entry are not looked up, since other keys wait for the entry. */
     private static final int LOOKUPS_MAX = 16 << 10;
 
-    /** Counts that nobody has used for so long are evicted first, whoever holds them. */
+    /** Counts that were idle for this time are evicted first, regardless of their tenant. */
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final Store store;
@@ -102,7 +102,7 @@ public final class StoredCounts {
         /** Whether the history knows from which revision on it is complete. */
         volatile boolean hasBegun;
 
-        /** Who has used the counts last, and is charged for them; null once they are dropped. */
+        /** The tenant that has used the counts last, and is charged for them; null once they are dropped. */
         @Nullable
         Tenant tenant;
 

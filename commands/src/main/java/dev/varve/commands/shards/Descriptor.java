@@ -14,7 +14,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of a shard, and where the others have gone. It is a row in the shard's own store, and the truth about its
+ * The keys of a shard, and where the others have gone. It is a row in the shard's own store, and authoritative for its
  * range: {@code docs/formats/shards.md}. A range only shrinks. Immutable.
  *
  * @param version grows by one with each split. Of two descriptors of a shard, the one with the higher version is newer

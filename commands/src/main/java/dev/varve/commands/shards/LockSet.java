@@ -73,11 +73,11 @@ public final class LockSet implements AutoCloseable {
         default void advanced(int idleMillis) {}
     }
 
-    /** What the attempt locks in one shard. */
+    /** The keys and ranges that the attempt locks in one shard. */
     private static final class Part {
         final int shard;
 
-        /** One of its keys. Ranges of shards are disjoint, so any key tells the order. */
+        /** One of its keys. Ranges of shards are disjoint, so any key gives the order. */
         final byte[] position;
 
         final List<byte[]> keys = new ArrayList<>();
@@ -120,7 +120,7 @@ public final class LockSet implements AutoCloseable {
     @GuardedBy("this")
     private boolean prepares;
 
-    /** Has this set until it is closed. So a timer does not keep a finished command in memory. */
+    /** Refers to this set until it is closed. So a timer does not keep a finished command in memory. */
     private final AtomicReference<@Nullable LockSet> open = new AtomicReference<>(this);
 
     private volatile @Nullable Setback setback;
@@ -414,7 +414,9 @@ public final class LockSet implements AutoCloseable {
         callAll(lower, _ -> new ShardRequest.Raise(floor), this::isDone, done);
     }
 
-    /** Has each leader confirm that its lock is still valid, and closes the set. Then all reads were of one moment. */
+    /**
+     * Asks each leader to confirm that its lock is still valid, and closes the set. Then all reads were of one moment.
+     */
     public void confirm(Consumer<@Nullable Setback> done) {
         callAll(parts, part -> new ShardRequest.Confirm(attempt, part.held().lock()), this::isDone, failed -> {
             if (failed == null) {
@@ -426,7 +428,7 @@ public final class LockSet implements AutoCloseable {
         });
     }
 
-    /** Has each shard write a prepared row. */
+    /** Asks each shard to write a prepared row. */
     public void prepare(IntFunction<Slice> slices, Consumer<@Nullable Setback> done) {
         synchronized (this) {
             prepares = true;
@@ -450,7 +452,7 @@ public final class LockSet implements AutoCloseable {
         return revision;
     }
 
-    /** Ends the attempt without an effect: unlocks, and tells prepared shards that it is aborted. Repeatable. */
+    /** Ends the attempt without an effect: unlocks, and sends the abort to prepared shards. Repeatable. */
     @Override
     public void close() {
         ShardRequest last;

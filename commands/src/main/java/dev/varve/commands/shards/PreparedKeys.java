@@ -31,7 +31,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 public final class PreparedKeys {
 
-    /** Finished rows are kept up to this size. A reader that began before a forgotten one ended is told yes. */
+    /** Finished rows are kept up to this size. A reader that began before a dropped row ended gets yes. */
     private static final long FINISHED_BYTES_MAX = 256 << 10;
 
     private static final int KEY_OBJECT_BYTES = 64;

@@ -5,13 +5,13 @@ import dev.varve.storage.StoreException;
 /**
  * Why an attempt cannot go on. Nothing of it takes effect.
  *
- * @param failure what the client learns if no further attempt is made
+ * @param failure the client's error if no further attempt is made
  */
 public record Setback(Next next, StoreException failure) {
 
     private static final long PAUSE_MILLIS_MAX = 250;
 
-    /** What the command does next. */
+    /** The next step of the command. */
     public enum Next {
         /** It makes another attempt at once. */
         REPEAT,

@@ -5,7 +5,7 @@ import dev.varve.storage.Stored;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The answer to a {@link ShardRequest}. Nobody may modify an array or a list. */
+/** The answer to a {@link ShardRequest}. Arrays and lists must not be modified. */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public sealed interface ShardReply {
 
@@ -22,7 +22,7 @@ public sealed interface ShardReply {
     /**
      * The lock still waits.
      *
-     * @param idleMillis how long ago the work has advanced for which it waits, or {@link ShardRequest#NEVER}
+     * @param idleMillis the time since the work ahead of it last advanced, or {@link ShardRequest#NEVER}
      */
     record Waiting(int idleMillis) implements ShardReply {}
 

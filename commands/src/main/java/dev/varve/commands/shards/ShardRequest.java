@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A message to the leader of a shard. It may be lost, late or repeated. Besides the replies that are named here, each
  * may get {@link ShardReply.Unavailable} or {@link ShardReply.Failed}, and each that names a lock
- * {@link ShardReply.Lost}. The sender has checked the rights of its user. Nobody may modify an array or a list.
+ * {@link ShardReply.Lost}. The sender has checked the rights of its user. Arrays and lists must not be modified.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public sealed interface ShardRequest {
@@ -71,7 +71,7 @@ public sealed interface ShardRequest {
     record Prepare(AttemptId attempt, LockId lock, Slice slice) implements ShardRequest {}
 
     /**
-     * Tells the outcome of an attempt. The reply {@code Done} to a commit confirms that the slice is written.
+     * Delivers the outcome of an attempt. The reply {@code Done} to a commit confirms that the slice is written.
      *
      * @param revision the revision of the decision, or {@link #ABORTED}
      */

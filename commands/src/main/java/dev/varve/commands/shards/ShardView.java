@@ -19,9 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the readers of one replica must know about their shard: its descriptor and its prepared keys. Both are in
- * memory, and change just before the rows become visible. So a reader checks them <em>after</em> it has read.
- * Thread-safe.
+ * The descriptor and the prepared keys of one replica, for its readers. Both are in memory, and change just before the
+ * rows become visible. So a reader checks them <em>after</em> it has read. Thread-safe.
  */
 public final class ShardView {
 

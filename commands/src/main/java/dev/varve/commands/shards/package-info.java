@@ -1,7 +1,7 @@
 /**
- * What the shards of a cluster store about themselves, and say to each other: {@code docs/architecture-shards.md}.
+ * The rows and messages of shards: {@code docs/architecture-shards.md}.
  *
- * <p>A {@link dev.varve.commands.shards.Descriptor} tells which keys a shard has, and a
+ * <p>A {@link dev.varve.commands.shards.Descriptor} has the range of a shard, and a
  * {@link dev.varve.commands.shards.ShardView} keeps it in memory on each replica, with the
  * {@link dev.varve.commands.shards.PreparedKeys}. A {@link dev.varve.commands.shards.LockSet} holds the locks of one
  * attempt in other shards, and {@link dev.varve.commands.shards.RemoteKeys} reads under them. It sends a

@@ -92,7 +92,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
         if (allNanos > SHORT_NANOS && !readsCpu) {
             becomeLong(elapsedNanos);
         } else if (allNanos > SHORT_NANOS) {
-            needThread(); // The view then checks its own deadline, and tells the client that the script advances.
+            needThread(); // The view then checks its own deadline, and reports the script's progress to the client.
         }
         long limitNanos = call.extraNanos();
         if (allNanos <= limitNanos && (call.isAlone() || elapsedNanos <= SHORT_NANOS)) {

@@ -217,7 +217,9 @@ public final class CommandRouter {
         submit(routed);
     }
 
-    /** Sets who takes the commands whose homes have moved. Without that, they fail with {@link WrongShard}. */
+    /**
+     * Sets the receiver of the commands whose homes have moved. Without a receiver, they fail with {@link WrongShard}.
+     */
     public void handOverTo(MovedCommand.Successor next) {
         successor = next;
     }

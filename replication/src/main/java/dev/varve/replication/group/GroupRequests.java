@@ -85,7 +85,7 @@ public final class GroupRequests {
      *
      * @param electionMillis the time that a follower waits for its leader
      * @param leader returns the leader's name, or null if it is unknown
-     * @param newestMessage returns the highest number of a message that a node answers, if it has told that
+     * @param newestMessage returns the highest number of a message that a node answers, if the node has reported it
      * @param admission decides whether there is space for a write
      * @param watch observes how long entries take
      * @param users returns the users of the root, whose rights the leader checks

@@ -104,8 +104,8 @@ public final class LeaderTime {
     }
 
     /**
-     * Starts to log the time while nobody writes, as long as this node leads; see {@link ClusterTime#isDue}. A sharded
-     * root logs it at each check, since the leaders of the shards go by the clocks of its replicas.
+     * Starts to log the time while there are no writes, as long as this node leads; see {@link ClusterTime#isDue}. A
+     * sharded root logs it at each check, since the leaders of the shards go by the clocks of its replicas.
      */
     public void start() {
         transport.repeat(() -> closed, LOOK_MILLIS, () -> {

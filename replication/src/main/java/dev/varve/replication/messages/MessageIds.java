@@ -64,7 +64,7 @@ public final class MessageIds {
     /** A request about locks or outcomes, for the leader of a shard. */
     public static final int SHARD_CALL = 91;
 
-    /** Asks a replica of a shard who leads. */
+    /** Asks a replica of a shard for its leader. */
     public static final int SHARD_LEADER = 92;
 
     /** Asks the root's leader to enable shards, to split or move one, or to keep a prefix. */
@@ -89,7 +89,7 @@ public final class MessageIds {
     public static final int SHARD_COMPARE = 108;
 
     /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
-     * cluster is sharded only at a level that tells that all nodes know them.
+     * cluster is sharded only at a level that only nodes with these messages support.
      */
     public static final int NEWEST = PROGRESS;
 

@@ -11,9 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Links the child of the split at which a replica is halted, and has the {@link ShardHost} start it. The thread that
- * applies entries does that at a split, and again before any later entry. But a store that was opened at a split may
- * get no entry for a long time, while its child is needed for a majority. So it also links in the background.
+ * Links the child of the split at which a replica is halted, and asks the {@link ShardHost} to start it. The thread
+ * that applies entries does that at a split, and again before any later entry. But a store that was opened at a split
+ * may get no entry for a long time, while its child is needed for a majority. So it also links in the background.
  * Thread-safe.
  */
 final class ChildLink {

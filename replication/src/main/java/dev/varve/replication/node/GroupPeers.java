@@ -23,8 +23,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members of one Raft group, as one of them sees them: who they are, which one leads, how each is doing, and which
- * one should lead. The root and the shards have that in common. Thread-safe.
+ * The members of one Raft group, as one member sees them: their names, their statuses, the leader, and the best
+ * successor. The root and the shards have that in common. Thread-safe.
  */
 final class GroupPeers {
 
@@ -79,7 +79,7 @@ final class GroupPeers {
                 new LeaderTransfer(replica, store, statuses, known, transport, space, syncs, node.blocking(), ticker);
     }
 
-    /** Sets who learns the address of each node that asks for the status. */
+    /** Sets the listener for the address of each node that asks for the status. */
     void onAsked(PeerStatusTable.Told listener) {
         onAsked = listener;
     }

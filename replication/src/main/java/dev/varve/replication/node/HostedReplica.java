@@ -201,7 +201,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         }
     }
 
-    /** Has the root raise the level, and copies its row. Called on the leader of the shard. */
+    /** Asks the root to raise the level, and copies its row. Called on the leader of the shard. */
     private void copyLevel(int level, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         root.replica().requireLevel(level, ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis), failure -> {
             if (failure != null) {

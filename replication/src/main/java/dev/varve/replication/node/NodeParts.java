@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * What all replicas of a node share.
+ * The parts that all replicas of a node share.
  *
  * @param blocking runs tasks that may wait for the disk
  * @param fetchedBytes counts the bytes of fetched checkpoints

@@ -8,7 +8,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells each {@link ShardHost.Listener} once of the start of each replica, and once of its end. Thread-safe. */
+/** Notifies each {@link ShardHost.Listener} once of the start of each replica, and once of its end. Thread-safe. */
 final class ReplicaListeners {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicaListeners.class);

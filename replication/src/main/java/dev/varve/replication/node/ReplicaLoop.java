@@ -218,7 +218,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
                 "{}; retrying in {}{}", words, retrySeconds == 1 ? "a second" : retrySeconds + " s", remedy, cause);
     }
 
-    /** Ends the thread, and waits for that. The replica runs on, and is not replaced any more. */
+    /** Stops the thread, and joins it. The replica runs on, and is not replaced any more. */
     void stop() {
         thread.stop();
         thread.join();

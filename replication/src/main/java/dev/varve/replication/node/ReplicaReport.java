@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node says about its replica of a group.
+ * A node's report on its replica of a group.
  *
  * @param shard the id of the shard; 0 for the root
  * @param member the id of the replica as a member; empty while its store has never been open
@@ -51,7 +51,7 @@ public record ReplicaReport(
     public enum State {
         /** Its store is being opened or replaced. */
         OPENING,
-        /** It has no data, and has not been told where to fetch them. */
+        /** It has no data, and no node to fetch them from. */
         EMPTY,
         /** It fetches a checkpoint. */
         FETCHING,
@@ -73,7 +73,7 @@ public record ReplicaReport(
                 shard, member, state, null, 0, List.of(), List.of(), false, 0, 0, false, 0, 0, 0, 0, 0, trouble);
     }
 
-    /** Returns whether the replica takes itself for a voter or learner. */
+    /** Returns whether the replica is a voter or learner in its own configuration. */
     public boolean isMember() {
         return voters.contains(member) || learners.contains(member);
     }

@@ -58,7 +58,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The replica of one Raft group on a node: a store, its member of the group, and the transfer and repair of its files.
- * {@link GroupRequests} has the writes and reads that all nodes share, {@link GroupPeers} the members and who leads.
+ * {@link GroupRequests} has the writes and reads that all nodes share, {@link GroupPeers} the members and the leader.
  * The subclasses add what only the root or only a shard has. Its {@link ReplicaLoop} replaces it as a whole.
  * Thread-safe.
  */
@@ -101,7 +101,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private volatile boolean closed;
 
     /**
-     * What the common parts need from a subclass before it exists.
+     * The values that the common parts need from a subclass during their construction.
      *
      * @param users returns the users whose rights count
      * @param usersRevision returns the revision of the root up to which this node has them

@@ -82,7 +82,7 @@ final class RootView implements RootUsers {
         return hasTime;
     }
 
-    /** Has the root's leader log its time. Retries until this node has applied that, or the transport is closed. */
+    /** Asks the root's leader to log its time. Retries until this node has applied that, or the transport is closed. */
     void askForTime(RaftTransport transport) {
         RootReplica root = latest;
         root.awaitTime(root.store().state().environment().ticker().nanos() + ROUND_NANOS, failure -> {

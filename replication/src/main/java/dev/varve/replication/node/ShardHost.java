@@ -79,7 +79,7 @@ public final class ShardHost {
         void ended(ShardReplica replica);
     }
 
-    /** All that ends with the port of the node. */
+    /** The parts that end with the port of the node. */
     private record Port(
             RaftTransport transport, Map<Integer, RaftTransport> callers, ShardStatuses statuses, UserSpread users) {}
 
@@ -135,7 +135,7 @@ public final class ShardHost {
         return running;
     }
 
-    /** Adds a listener, and tells it of the replicas that run already. */
+    /** Adds a listener, and notifies it of the replicas that run already. */
     public void listen(Listener listener) {
         listeners.add(listener);
     }
@@ -166,12 +166,12 @@ public final class ShardHost {
         }
     }
 
-    /** Sets who knows the shards of the cluster. Until then the host knows only those on this node. */
+    /** Sets the source of the shards of the cluster. Until then the host knows only those on this node. */
     public void use(ShardPlaces catalogue) {
         places.catalogue = catalogue;
     }
 
-    /** Sets who answers {@link #knowsLeader}. */
+    /** Sets the supplier for {@link #knowsLeader}. */
     public void findLeadersBy(BooleanSupplier router) {
         knowsLeader = router;
     }
@@ -181,7 +181,7 @@ public final class ShardHost {
         return knowsLeader.getAsBoolean();
     }
 
-    /** Keeps an object of a higher module for the life of the node, so that all who have the node can find it. */
+    /** Keeps an object of a higher module for the life of the node, so that any code with the node can find it. */
     public void attach(Object part) {
         attachments.put(part.getClass(), part);
     }
@@ -456,10 +456,10 @@ public final class ShardHost {
     /** Returns why this node is not ready although its root is, or null. */
     @Nullable
     String unready() {
-        return startedSharded && !hasTime() ? "the node waits for the leader of the root to tell the time" : null;
+        return startedSharded && !hasTime() ? "the node waits for the leader of the root to log the time" : null;
     }
 
-    /** Hands over all groups that this node leads, side by side, and waits for that. */
+    /** Hands over all groups that this node leads, in parallel, and waits for the transfers. */
     void stepAside(ReplicatedStore rootReplica) {
         List<Runnable> transfers = running().stream()
                 .filter(replica -> replica.leadingTerm() != 0)

@@ -88,7 +88,7 @@ public final class EntryMemory {
             return busyLooks > 0 ? nodeBytes / 4 * 3 / Math.max(1, busy.get()) : nodeBytes / IDLE_DIVISOR;
         }
 
-        /** Sets what returns the size of the entries that the replica holds until they are durable and applied. */
+        /** Sets the supplier for the size of the entries that the replica holds until they are durable and applied. */
         void countUnapplied(LongSupplier bytes) {
             unappliedBytes = bytes;
         }

@@ -29,7 +29,7 @@ final class LogRetention {
         /** How much they have grown together. */
         private final AtomicLong grownBytes = new AtomicLong();
 
-        /** What they had when they were opened, and have not truncated since. */
+        /** The bytes that they had when they were opened, and have not truncated since. */
         private final AtomicLong openedBytes = new AtomicLong();
     }
 

@@ -58,7 +58,7 @@ final class RaftNode extends NodeImpl {
     /** JRaft has no public method that returns a leader's replicators either. */
     private static final Field REPLICATORS = field(NodeImpl.class, "replicatorGroup");
 
-    /** Nor does it tell how much memory its entries take. */
+    /** Nor does it report how much memory its entries take. */
     private static final Field LOG_MANAGER = field(NodeImpl.class, "logManager");
 
     private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");

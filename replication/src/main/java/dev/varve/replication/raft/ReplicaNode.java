@@ -152,7 +152,10 @@ public final class ReplicaNode implements AutoCloseable {
         void failed(Throwable cause);
     }
 
-    /** Receives the outcome of a proposed entry, once. In a sharded cluster it also has a say in its revisions. */
+    /**
+     * Receives the outcome of a proposed entry, once. In a sharded cluster it also sets the entry's floor and settled
+     * limit.
+     */
     public interface EntryCallback {
 
         /** Returns a revision that the writes of the entry must exceed, or 0. Called within {@link #propose}. */

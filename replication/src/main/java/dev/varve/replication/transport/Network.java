@@ -151,7 +151,7 @@ final class Network {
         return Objects.requireNonNull(links.get(lane));
     }
 
-    /** Returns the transports whose Raft messages use a lane. They are told when its connections begin and end. */
+    /** Returns the transports whose Raft messages use a lane. They are notified when its connections begin and end. */
     Collection<RaftTransport> groupsOn(Lane lane) {
         return switch (lane) {
             case ROOT -> transports;

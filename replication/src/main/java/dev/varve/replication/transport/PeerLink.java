@@ -494,7 +494,7 @@ final class PeerLink {
         return lane == Lane.ROOT ? now - heardNanos >= SILENCE_NANOS : pinged && now - pingedNanos >= SILENCE_NANOS;
     }
 
-    /** Sends a request that the peer's event loop refuses at once. Nobody waits for that answer. */
+    /** Sends a request that the peer's event loop refuses at once. The answer is ignored. */
     private void ping(long now) {
         Channel channel = live;
         if (channel != null) {

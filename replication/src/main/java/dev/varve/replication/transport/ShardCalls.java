@@ -71,7 +71,7 @@ final class ShardCalls implements Connection {
         }
     }
 
-    /** Tells JRaft that the connection has ended. The result completes when no request is processed any more. */
+    /** Notifies JRaft that the connection has ended. The result completes when no request is processed any more. */
     CompletableFuture<Void> end(String remoteAddress) {
         Runnable tell = () -> {
             for (ConnectionClosedEventListener listener : owner.closedListeners) {

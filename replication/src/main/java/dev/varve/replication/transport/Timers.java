@@ -52,7 +52,7 @@ public final class Timers implements AutoCloseable {
     private static void run(Runnable task) {
         try {
             task.run();
-        } catch (RuntimeException | Error e) { // Nobody looks at the future of the task.
+        } catch (RuntimeException | Error e) { // The future of the task is never read.
             logger.error("unexpected error in a delayed task", e);
         }
     }

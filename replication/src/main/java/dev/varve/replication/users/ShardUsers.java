@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The users of a shard. Only the root has users, and a shard has a row with a revision of the root. Nothing behind that
- * row may be served or decided before the node's root has this revision. {@link UserSpread} has the row written.
+ * row may be served or decided before the node's root has this revision. {@link UserSpread} requests the row.
  * Thread-safe.
  *
  * <pre>

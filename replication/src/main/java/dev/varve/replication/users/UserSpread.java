@@ -18,7 +18,7 @@ import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Has the revision of the users written into every shard, while this node leads the root. It asks all nodes of a shard,
+ * Asks every shard to write the revision of the users, while this node leads the root. It asks all nodes of a shard,
  * since only they know its leader, until one says that the {@linkplain ShardUsers row} is committed. A new leader of
  * the root asks all shards again. Thread-safe.
  */

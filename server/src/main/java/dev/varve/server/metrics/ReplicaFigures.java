@@ -10,7 +10,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreStats;
 
 /**
- * What one replica counts and holds, at one moment.
+ * The counters and sizes of one replica, at one moment.
  *
  * @param shard 0 for the root, and without shards
  */

@@ -57,7 +57,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
 
     private volatile boolean hasAdvanced;
 
-    /** What the store had at the last tick; -1 before the first one. */
+    /** The store's count at the last tick; -1 before the first one. */
     private long largeWriteSteps = -1;
 
     // The outcome. Any thread writes it, before it completes this answer.

@@ -3,7 +3,7 @@ package dev.varve.service.counts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredKeys;
 
-/** A number of keys that is told of writes, and then counts again as little as it can. Not thread-safe. */
+/** A number of keys that is notified of writes, and then counts again as little as it can. Not thread-safe. */
 interface Count extends AutoCloseable {
 
     /** So many keys are counted exactly. */

@@ -22,7 +22,7 @@ final class DeadlineCount implements KeySample.Visitor {
     /** The same for stale rows and the groups that one lookup stands for. */
     private static final int GROUP_DISCOUNT = 32;
 
-    /** A count that has passed so many rows in vain is not repeated for a while. */
+    /** A count that has passed so many useless rows is not repeated for a while. */
     private static final long COSTLY_ROWS = 1_000_000;
 
     private static final long REST_MICROS = TimeUnit.MINUTES.toMicros(1);

@@ -54,7 +54,7 @@ final class ExactCount implements Count {
     /** No stretch before this key is stale; null if none is. */
     private byte @Nullable [] position;
 
-    /** What remains of the stale stretches that are being read, and the stretch that takes their keys. */
+    /** The rest of the stale stretches that are being read, and the stretch that takes their keys. */
     private Iterator<KeyRange> parts = Collections.emptyIterator();
 
     private @Nullable StoredCursor cursor;

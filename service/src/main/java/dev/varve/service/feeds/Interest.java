@@ -7,7 +7,7 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 
 /**
- * Tells another node which part of a log to send: the keys and channels with certain prefixes. It may accept more than
+ * The part of a log that another node should send: the keys and channels with certain prefixes. It may accept more than
  * was asked for. Too many prefixes are shortened until few remain, so an interest stays small, and can grow only some
  * hundred times. Immutable.
  */
@@ -16,7 +16,7 @@ public final class Interest {
     static final int PREFIXES_MAX = 64;
     private static final int LENGTH_MAX = 128;
 
-    /** What a reader needs of a write. Messages between nodes have the position of a kind in this list. */
+    /** The part of a write that a reader needs. Messages between nodes have the position of a kind in this list. */
     public enum Kind {
         /** The changes of keys, with their values. */
         CHANGES,

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Tells which keys a shard had at each revision. A split writes the descriptors of parent and child, and neither store
+ * The keys that a shard had at each revision. A split writes the descriptors of parent and child, and neither store
  * changes the row of the other one afterwards. So the revisions of these rows are those of the splits.
  *
  * @param born the revision of the split that made the shard; 0 for the root

@@ -14,7 +14,7 @@ final class PageCall implements AutoCloseable {
     /** A page is dropped after this time, since other readers may wait for its memory. Its reader then asks again. */
     private static final long KEPT_MILLIS = 2000;
 
-    /** What the reader wanted when it asked. */
+    /** The reader's interest when it asked. */
     final Interest interest;
 
     private final AtomicReference<@Nullable Runnable> release = new AtomicReference<>();

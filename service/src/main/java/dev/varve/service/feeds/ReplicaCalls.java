@@ -53,7 +53,7 @@ public final class ReplicaCalls {
     /** The pause before a failure is reported, so that the caller may repeat its question at once. */
     private static final long RETRY_MILLIS = 50;
 
-    /** A question takes at least so much of the budget, which so also limits their number. */
+    /** A question takes at least so much of the budget, so the budget also limits their number. */
     private static final int QUESTION_BYTES = 64 << 10;
 
     private static final int ANSWERED = 0;
@@ -170,7 +170,7 @@ public final class ReplicaCalls {
     /**
      * Waits for a tenant's share of the memory for questions and answers.
      *
-     * @param granted receives what gives the memory back, which must run once
+     * @param granted receives the task that frees the memory, which must run once
      */
     public void reserve(Tenant tenant, long bytes, Consumer<Runnable> granted) {
         long amount = Math.clamp(bytes, QUESTION_BYTES, underWay.capacity());

@@ -297,7 +297,7 @@ public final class ShardFeed implements AutoCloseable {
         }
     }
 
-    /** Takes the place of a reader, and gives way to other feeds if the keys are elsewhere there. */
+    /** Takes the place of a reader, and hands over to other feeds if the keys are in other shards at that place. */
     private void follow(LogReader reader) {
         boolean begins = position == NOW;
         pagelessCalls = 0;
@@ -401,7 +401,7 @@ public final class ShardFeed implements AutoCloseable {
         return local != null && local.await(timeout);
     }
 
-    /** Has the shard raised if it would not settle a revision by itself. The caller repeats this while it waits. */
+    /** Requests a raise if the shard would not settle a revision by itself. The caller repeats this while it waits. */
     public void settle(long revision) {
         if (settled() >= revision || !isAtEnd() || shard == Descriptor.ROOT) {
             return;

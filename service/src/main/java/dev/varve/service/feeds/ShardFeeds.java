@@ -52,9 +52,9 @@ public final class ShardFeeds implements AutoCloseable {
     /**
      * Creates an empty set.
      *
-     * @param tenant who is charged for the pages of other nodes
+     * @param tenant is charged for the pages of other nodes
      * @param wanted returns what the reader needs. The start of each range must be a prefix of all its keys
-     * @param wake tells the reader, on any thread, that a feed may have more. It must be quick
+     * @param wake notifies the reader, on any thread, that a feed may have more. It must be quick
      */
     public ShardFeeds(
             ShardLogs logs, Tenant tenant, Interest.Kind kind, Supplier<Stream<KeyRange>> wanted, Runnable wake) {

@@ -45,11 +45,11 @@ final class ShardRevisions {
     @GuardedBy("this")
     private long awaited;
 
-    /** Those whom the round under way serves; null if there is no round. */
+    /** The callers that the current round serves; null if there is no round. */
     @GuardedBy("this")
     private @Nullable List<Asker> asked;
 
-    /** Those who came after that round began. */
+    /** The callers that arrived after that round began. */
     @GuardedBy("this")
     private List<Asker> next = new ArrayList<>();
 
@@ -194,7 +194,7 @@ final class ShardRevisions {
     /**
      * Asks the leader to lift the revision. That may fail, so the caller repeats this while it needs the revision.
      *
-     * @param always whether to ask even if the shard has the revision, since a raise also tells what is settled
+     * @param always whether to ask even if the shard has the revision, since a raise also advances the settled revision
      */
     void raise(long revision, boolean always) {
         synchronized (this) {

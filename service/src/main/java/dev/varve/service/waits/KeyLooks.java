@@ -46,7 +46,7 @@ final class KeyLooks {
     }
 
     /**
-     * What a look has found.
+     * The result of a look.
      *
      * @param type that of the key, if one was asked for and exists
      * @param elements its {@link Demand#elements}

@@ -94,7 +94,7 @@ public final class Waiters implements AutoCloseable {
         int claims;
         int streamWaits;
 
-        /** What the last look has found. */
+        /** The result of the last look. */
         @Nullable
         KeyType type;
 
@@ -444,7 +444,7 @@ public final class Waiters implements AutoCloseable {
                     wait,
                     new ServiceException(
                             ServiceException.Kind.NO_LEADER,
-                            "no replica can tell in time whether the keys are empty. Send the command again"));
+                            "no replica has confirmed in time that the keys are empty. Send the command again"));
         }
     }
 

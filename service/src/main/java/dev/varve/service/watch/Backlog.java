@@ -36,7 +36,7 @@ final class Backlog implements AutoCloseable {
     /** The memory for writes that are not settled, if the node can spare it. Otherwise it is that of one line. */
     private static final int MERGE_BYTES = 256 << 10;
 
-    /** What a record of a large write is assumed to take. */
+    /** The assumed size of a record of a large write. */
     private static final int RECORD_BYTES = 512 << 10;
 
     /** A feed that is less behind the cluster time is as good as at its end. Revisions of shards are microseconds. */

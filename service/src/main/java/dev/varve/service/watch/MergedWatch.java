@@ -149,8 +149,8 @@ final class MergedWatch {
 
     /**
      * Returns up to which commit revision a source has given all its writes. A write that stays prepared for long holds
-     * the settled revision of its log back. So a reader that has passed this part of the log before can tell more, and
-     * need not read to that finish again.
+     * the settled revision of its log back. So a reader that has passed this part of the log before knows a higher
+     * bound, and need not read to that finish again.
      *
      * @param position up to which revision the log was read
      * @param settled what the log has settled there

@@ -204,7 +204,7 @@ public final class Watch {
         return state == State.KEEPS_UP;
     }
 
-    /** Tells a watch whose attempt to join was answered with {@link WatchFeeder#LATER} up to where it must read. */
+    /** Sets the revision up to which a watch must read, after its attempt to join got {@link WatchFeeder#LATER}. */
     void admitted(long attempt, long revision) {
         if (isAdmitting() && attempt == ticket) {
             readUntil = revision;

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
  */
 final class WatchFeeder implements AutoCloseable {
 
-    /** The answer to a watch that joins if it is told later up to where it must read. */
+    /** The answer to a joining watch that learns later how far it must read. */
     static final long LATER = Long.MAX_VALUE;
 
     private static final Logger logger = LoggerFactory.getLogger(WatchFeeder.class);
@@ -280,7 +280,7 @@ final class WatchFeeder implements AutoCloseable {
                 .toList();
     }
 
-    /** Gives the watches that join their feeds, and tells them which writes they will not get from here. */
+    /** Gives the watches that join their feeds, and reports which writes they must read themselves. */
     private void admit(ShardFeeds feeds) {
         List<Runnable> answers = new ArrayList<>();
         synchronized (this) {
@@ -480,8 +480,8 @@ final class WatchFeeder implements AutoCloseable {
     }
 
     /**
-     * Makes the watches of some keys read the log by themselves. No watch joins meanwhile: nobody would tell it, and
-     * the others would count what it has read as given to them.
+     * Makes the watches of some keys read the log by themselves. No watch joins meanwhile: it would not be notified,
+     * and the others would count what it has read as given to them.
      */
     private synchronized void drop(KeyRange keys, Throwable cause) {
         if (cause instanceof StoreException || cause instanceof ServiceException) { // Such as a replaced store.

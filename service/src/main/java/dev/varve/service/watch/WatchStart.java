@@ -25,7 +25,7 @@ final class WatchStart {
     /** Receives the outcome once, on any thread. */
     interface Outcome {
 
-        /** Tells the position, and whether the client has named one that a shard has passed. */
+        /** Reports the position, and whether the client has named one that a shard has passed. */
         void found(long position, boolean isBehind);
 
         void refused(ServiceException failure);

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The rows of the root about shards, at one revision. Only the root's leader changes them. The descriptors and voters
- * are hints: each shard has the truth about its own. Immutable.
+ * are hints: each shard's own copy is authoritative. Immutable.
  */
 public final class Catalogue implements ShardPlaces {
 

@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A split or a move, as its row in the catalogue describes it. Immutable; nobody may modify the key or the nodes.
+ * A split or a move, as its row in the catalogue describes it. Immutable; the key and the nodes must not be modified.
  *
  * @param number counts the jobs of the cluster, from 1
  * @param request identifies the operator's request, so that its repetition finds this job; 0 if there was none
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param nodes the nodes that link the child
  * @param source the member that a move takes out of the group, such as {@code a:17}; null if it only adds one
  * @param to the node that gets a replica; null if the move only removes one
- * @param user who has asked for it; empty if the cluster has started it
+ * @param user the user who has requested it; empty if the cluster has started it
  * @param startedMicros in cluster time
  * @param endedMicros in cluster time; 0 while it runs
  * @param note why it was cancelled, or empty
@@ -38,7 +38,7 @@ public record Job(
         String note)
         implements Catalogue.Change {
 
-    /** What a job does. Rows have these names. */
+    /** The kind of a job. Rows have these names. */
     public enum Kind {
         /** Splits the root, which gives all keys to the first shard. */
         ENABLE,
@@ -49,7 +49,7 @@ public record Job(
         REFILL
     }
 
-    /** What a job does now, or how it has ended. Rows have these names. */
+    /** The current step of a job, or its outcome. Rows have these names. */
     public enum Step {
         /** The replicas of the parent flush, so that the split halts them only briefly. */
         FLUSH,

@@ -44,7 +44,7 @@ public final class MapKeeper implements ShardPlaces {
 
     private volatile boolean unreadable;
 
-    /** Starts to follow the replicas of a node, and tells its host of the catalogue. */
+    /** Starts to follow the replicas of a node, and gives the catalogue to its host. */
     public void follow(ShardHost host) {
         host.use(this);
         host.listen(new ShardHost.Listener() {

@@ -3,7 +3,7 @@ package dev.varve.sharding.jobs;
 import dev.varve.sharding.catalogue.Catalogue;
 import java.util.List;
 
-/** What the root's leader does next for a shard. */
+/** The next action of the root's leader for a shard. */
 sealed interface Action {
 
     /** Does nothing now. The words continue "The job waits, because". */

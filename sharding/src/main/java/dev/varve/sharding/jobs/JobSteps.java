@@ -29,7 +29,7 @@ final class JobSteps {
     static final Duration FETCH_PATIENCE = Duration.ofMinutes(10);
 
     /**
-     * What the root's leader has seen of the target of a move.
+     * The target of a move, as the root's leader has observed it.
      *
      * @param silent for how long it has not answered
      * @param stalled for how long neither the step nor the fetched bytes have changed
@@ -162,7 +162,7 @@ final class JobSteps {
                 : new Action.Write(job.at(Step.SWAP));
     }
 
-    /** Returns why a move must be cancelled whose target is no voter yet, or null. */
+    /** Returns why a move must be cancelled before its target is a voter, or null. */
     private static @Nullable String failure(
             Job job, String to, NodeReport.@Nullable Replica replica, Picture picture, Target target) {
         if (!picture.answers(to)) {

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node says about itself and its replicas.
+ * A node's report on itself and its replicas.
  *
  * @param replicaLimit the most replicas of shards that it takes
  * @param splitLimit the most replicas that splits may give it

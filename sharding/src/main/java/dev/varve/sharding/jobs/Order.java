@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the root's leader asks one node to do with its replica of a shard. An order may arrive late or twice, also from
+ * An order of the root's leader for one node's replica of a shard. An order may arrive late or twice, also from
  * a deposed leader. So each one that changes a shard names the state that it expects.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.

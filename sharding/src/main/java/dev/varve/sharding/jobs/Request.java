@@ -6,7 +6,7 @@ import dev.varve.replication.messages.BodyWriter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an operator asks of the root's leader.
+ * An operator's request to the root's leader.
  *
  * @param id a random number other than 0. A repetition has the same one, and finds the job of the first attempt
  * @param repeated true if an earlier attempt may have taken effect
@@ -28,7 +28,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
         record Keep(byte[] prefix, boolean isKept) implements Wish {}
     }
 
-    /** Returns whether the cluster itself or its program asks, whose rights nobody checks. */
+    /** Returns whether the cluster itself or its program asks, so that no rights are checked. */
     boolean isOfSystem() {
         return sender.user().equals(Sender.SYSTEM.user()) && sender.usersRevision() == Sender.SYSTEM.usersRevision();
     }

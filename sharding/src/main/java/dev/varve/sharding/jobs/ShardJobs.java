@@ -82,7 +82,7 @@ final class ShardJobs {
 
     private record Asked(Request request, CompletableFuture<byte[]> answer) {}
 
-    /** What this leader remembers of one step of a job, or of the upkeep of a shard. */
+    /** This leader's state for one step of a job, or of the upkeep of a shard. */
     private final class Work {
         private final @Nullable Job job;
         private final GrowingPause attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, RETRY_NANOS_MAX);

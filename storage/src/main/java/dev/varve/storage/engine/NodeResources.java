@@ -24,8 +24,8 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the stores of a node share: the cache, the memory of memtables, the turns at background work, and the disk. The
- * limits are those of one store, and hold for all together.
+ * The resources that the stores of a node share: the cache, the memory of memtables, the turns at background work, and
+ * the disk. The limits are those of one store, and hold for all together.
  *
  * <p>Stores join when they are opened, and leave when they are closed. One of them is the root, and the others belong
  * to shards. While the root is alone, nothing is divided. Thread-safe.
@@ -156,7 +156,7 @@ public final class NodeResources {
         return sum(use -> use.pacer().waitsForMerges() ? 1 : 0) > 0;
     }
 
-    /** The load of clients on all stores so far, counted in reads. Work at rest gives way to all of them. */
+    /** The load of clients on all stores so far, counted in reads. Idle-time work yields to all of them. */
     long load() {
         return sum(StoreUse::requests) + lookups() + sum(StoreUse::valueLoad);
     }
@@ -216,7 +216,7 @@ public final class NodeResources {
             use = clients;
         }
 
-        /** Gives back all that the store holds. */
+        /** Releases all resources of the store. */
         void leave() {
             MemtableBudget.Account opened = account;
             if (opened != null) {

@@ -533,7 +533,7 @@ public final class StateMachine implements Closeable {
     }
 
     /**
-     * Returns whether a key existed at a revision, for a {@link RowListener}. Returns null if memory does not tell.
+     * Returns whether a key existed at a revision, for a {@link RowListener}. Returns null if that needs the disk.
      *
      * @param revision is applied, and is not older than the visible one
      */
@@ -567,7 +567,7 @@ public final class StateMachine implements Closeable {
     }
 
     /**
-     * A revision that the commit revisions of all writes exceed which are not visible yet. It never falls. Only in a
+     * A revision below the commit revisions of all writes that are not visible yet. It never falls. Only in a
      * shard can it stay below the visible revision. A reader asks for it before it reads.
      */
     public long settledRevision() {
@@ -673,7 +673,7 @@ public final class StateMachine implements Closeable {
         return directory.environment();
     }
 
-    /** What this store shares with the other stores of its node. */
+    /** The resources that this store shares with the other stores of its node. */
     public NodeResources resources() {
         return seat.node();
     }

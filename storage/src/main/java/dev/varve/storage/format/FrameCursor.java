@@ -133,8 +133,8 @@ public final class FrameCursor {
      * <ul>
      * <li>The first frame of a client write takes the next revision.
      * <li>A {@link RevisionFrame} skips the revisions below its least one.
-     * <li>If that is the only frame of its entry, it skips at least one. So whatever an entry tells about revisions
-     *     reaches those who wait for the next revision.
+     * <li>If that is the only frame of its entry, it skips at least one. So a reader that waits for the next revision
+     * is woken by every revision frame.
      * </ul>
      *
      * @param before the revision before this frame. Before the first one, that is the header's revision less one

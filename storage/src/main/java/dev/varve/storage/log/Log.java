@@ -165,7 +165,7 @@ public final class Log implements Closeable {
             write.partsPlaced(state.timeMicros());
             appendLastRecord(write);
         } catch (IOException | RuntimeException | Error e) {
-            throw writer.fail(e); // The log has entries that nobody will apply.
+            throw writer.fail(e); // The log has entries that will never be applied.
         }
     }
 

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <li>The rest is <em>common</em>. A store may allocate all of it, but promises others only an equal part.
  * </ol>
  *
- * <p>While nothing is common, what a store grows is taken off its claim. So a store that goes on deleting uses up its
+ * <p>While nothing is common, a store's growth is taken off its claim. So a store that goes on deleting uses up its
  * own reserve, and no other. If the claims exceed the free space, all are cut in proportion.
  *
  * <p>The file system measures the free space, so files that a parent and its child share count once. Thread-safe.
@@ -45,7 +45,7 @@ public final class SharedDisk {
     private volatile @Nullable Division last;
 
     /**
-     * What a store may do with a shared disk.
+     * A store's limits on a shared disk.
      *
      * @param workBytes space that all logs leave for tables and collection
      * @param deleteBytes the reserve for deletes of each store

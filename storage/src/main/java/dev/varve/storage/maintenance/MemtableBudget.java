@@ -228,7 +228,7 @@ public final class MemtableBudget {
             }
         }
 
-        /** Removes the store. Nobody waits for its flushes any more. */
+        /** Removes the store. No thread waits for its flushes any more. */
         public void close() {
             closed = true;
             accounts.remove(this);

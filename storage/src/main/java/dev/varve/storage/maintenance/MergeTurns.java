@@ -7,7 +7,7 @@ import java.util.function.BooleanSupplier;
  * The turns of one store at the node's merges and collection. A step of collection needs both.
  *
  * <p>The store keeps the turn for collection from one step of a pass to the next, since only a finished pass frees
- * space. It gives way in between if another store's writers are slowed, unless the disk is full. Thread-safe.
+ * space. It yields in between if another store's writers are throttled, unless the disk is full. Thread-safe.
  */
 final class MergeTurns {
 
@@ -75,7 +75,7 @@ final class MergeTurns {
         }
     }
 
-    /** Gives back the turn for collection. No step may run. */
+    /** Releases the turn for collection. No step may run. */
     void endPass() {
         if (collects) {
             collects = false;

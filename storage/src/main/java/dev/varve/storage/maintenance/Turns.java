@@ -40,7 +40,7 @@ final class Turns {
     }
 
     /**
-     * Waits for a turn, which the caller must {@linkplain #giveBack give back}. Neither supplier may take a lock.
+     * Waits for a turn, which the caller must {@linkplain #giveBack release}. Neither supplier may take a lock.
      *
      * @param urgent asked whenever a turn becomes free
      * @param cancelled asked after each {@link #wake}

@@ -68,7 +68,7 @@ final class Accounts {
 
     private long comparisons;
 
-    /** What an answer says of the state at a revision. */
+    /** The state at a revision, as an answer shows it. */
     private record Seen(String by, long revision, long[] state) {}
 
     Accounts(Chaos chaos, ShardOperator operator) {

@@ -124,7 +124,7 @@ final class Keyspace {
         return new Component(newNumber(), Shape.values()[made++ % Shape.values().length], nests);
     }
 
-    /** Returns a number for keys that nobody has used. */
+    /** Returns a number for unused keys. */
     synchronized int newNumber() {
         return numbers++;
     }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks that {@linkplain Transaction transactions} are strictly serializable. Each value lists its writers, so the
- * longest value of a key tells the order of its writes, and no search is needed. A transaction must follow the writers
+ * longest value of a key shows the order of its writes, and no search is needed. A transaction must follow the writers
  * that it has read, precede those that it has not, and follow all that were answered before it began. An order exists
  * exactly if these dependencies form no cycle.
  *
@@ -43,7 +43,7 @@ public final class SerializabilityChecker {
 
     private final Map<String, Transaction> transactions = new LinkedHashMap<>();
 
-    /** The writers of each key, as far as somebody has seen them. */
+    /** The writers of each key, as far as reads have shown them. */
     private final Map<String, List<String>> orders = new TreeMap<>();
 
     /** The transactions that have taken effect. */
@@ -142,7 +142,7 @@ public final class SerializabilityChecker {
                 link(node(writers.get(i - 1)), node(writers.get(i)), "is overwritten by", key);
             }
         });
-        // A writer that nobody has seen follows all that was seen of its key.
+        // A writer that no read has shown follows all that was seen of its key.
         Map<String, Node> ends = new HashMap<>();
         committed.forEach((id, node) -> {
             for (String key : Objects.requireNonNull(transactions.get(id)).appends()) {

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a client has observed of one command, for the {@link SerializabilityChecker}. A write appends its id to the
+ * One command as its client has observed it, for the {@link SerializabilityChecker}. A write appends its id to the
  * values of its keys, so each value lists its writers.
  *
  * @param id unique in the history
