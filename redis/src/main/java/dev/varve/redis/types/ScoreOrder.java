@@ -67,8 +67,17 @@ final class ScoreOrder {
         }
     }
 
-    /** Moves the ends after members were removed, of which these had the lowest and the highest suffix. */
-    void shrinkFrom(byte[] lowestRemoved, byte[] highestRemoved) {
+    /** Moves the ends after the member with this suffix was removed. */
+    void shrinkFrom(byte[] removed) {
+        shrinkFrom(removed, removed, true);
+    }
+
+    /**
+     * Moves the ends after members were removed, of which these had the lowest and the highest suffix.
+     *
+     * @param contiguous true if no member is left between the two suffixes
+     */
+    void shrinkFrom(byte[] lowestRemoved, byte[] highestRemoved, boolean contiguous) {
         byte[] lowest = end(End.FIRST);
         byte[] highest = end(End.LAST);
         boolean lowestGone = Arrays.equals(lowest, lowestRemoved);
@@ -79,10 +88,13 @@ final class ScoreOrder {
         if (lowestGone) {
             lowest = size() == 1 && !highestGone
                     ? highest
-                    : first(ScoreKeys.successor(lowest), ScoreKeys.successor(highest), false);
+                    : first(
+                            ScoreKeys.successor(contiguous ? highestRemoved : lowest),
+                            ScoreKeys.successor(highest),
+                            false);
         }
         if (highestGone) {
-            highest = size() == 1 ? lowest : first(lowest, highest, true);
+            highest = size() == 1 ? lowest : first(lowest, contiguous ? lowestRemoved : highest, true);
         }
         setEnds(lowest, highest);
     }

@@ -60,7 +60,7 @@ public final class SortedSet extends NamedCollection {
             rows.put(suffix, stored);
             byte[] old = ScoreKeys.of(present, shortened);
             rows.remove(old, value.length);
-            order.shrinkFrom(old, old);
+            order.shrinkFrom(old);
         }
     }
 
@@ -74,7 +74,7 @@ public final class SortedSet extends NamedCollection {
         byte[] key = ScoreKeys.of(ByteBuffer.wrap(stored).getDouble(), Names.in(suffix));
         rows.remove(suffix, Double.BYTES);
         rows.remove(key, Names.isLong(name) ? name.length : 0);
-        order.shrinkFrom(key, key);
+        order.shrinkFrom(key);
         return true;
     }
 
@@ -115,7 +115,7 @@ public final class SortedSet extends NamedCollection {
             count += batch.size();
             if (!batch.isEmpty()) {
                 List<Removed> ascending = from == End.FIRST ? batch : batch.reversed();
-                order.shrinkFrom(ascending.getFirst().key(), ascending.getLast().key());
+                order.shrinkFrom(ascending.getFirst().key(), ascending.getLast().key(), span.filter() == null);
             }
             if (batch.size() < wanted) {
                 break;

@@ -129,6 +129,26 @@ class SortedSetTest {
     }
 
     @Test
+    void theSearchForANewEndStartsBehindTheRemovedMembers() {
+        fill(100);
+        set.remove(End.FIRST, 0, 10);
+        set.remove(End.LAST, 0, 10);
+        assertThat(rows.scannedTombstones).isZero();
+        assertThat(names(set::forEach)).hasSize(80).startsWith("10").endsWith("89");
+    }
+
+    @Test
+    void aMemberBetweenThoseRemovedByNameBecomesAnEnd() {
+        List<String> byScore = List.of("a1", "x", "a2", "y", "b1", "z", "b2");
+        byScore.forEach(name -> set.put(bytes(name), null, byScore.indexOf(name)));
+        for (String first : List.of("a", "b")) {
+            set.remove(new Range.Lexical(
+                    new Border(Side.BELOW_NAME, bytes(first)), new Border(Side.BELOW_NAME, bytes(first + "9"))));
+        }
+        assertThat(names(set::forEach)).containsExactly("x", "y", "z");
+    }
+
+    @Test
     void theBytesAreThoseOfTheFormat() {
         set.put(bytes("123456789"), null, 1);
         set.put(bytes("a"), null, -2);
