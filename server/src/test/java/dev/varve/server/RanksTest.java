@@ -161,6 +161,21 @@ class RanksTest {
         assertThat((redis.rows() - before) / 100).isLessThan(120);
     }
 
+    /** As with 16 clients: each trim finds several new members among the tombstones of earlier trims. */
+    @Test
+    void aTrimOfSeveralMembersSeeksFromOneToTheNext() {
+        Random random = new Random(1);
+        redis.fill("ZADD board", 500, i -> 1_000_000 + i + " m" + i);
+        long before = 0;
+        for (int round = 0; round < 200; round++) {
+            before = round == 190 ? redis.rows() : before;
+            String name = " new" + round + "-";
+            redis.fill("ZADD board", 16, i -> random.nextInt(1_000_000) + name + i);
+            assertThat(redis.call("ZREMRANGEBYRANK board 0 -501")).isEqualTo(":16");
+        }
+        assertThat((redis.rows() - before) / 160).as("rows for each member").isLessThan(20);
+    }
+
     @Test
     @Tag("proof")
     void everyNodeKeepsItsCountsWhileAnotherOneTakesWrites(@TempDir Path directory) throws Exception {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DeletedStretches {
 
-    /** A cursor reports each time that it has passed so many deleted keys in a row. */
+    /** A cursor reports again each time that it has passed so many further deleted keys in a row. */
     public static final int STEP_KEYS = 32;
 
     private static final int STRETCHES_MAX = 16;
@@ -111,15 +111,19 @@ public final class DeletedStretches {
     }
 
     /**
-     * Notes that a cursor has passed {@link #STEP_KEYS} deleted keys, and tells it how far it may skip.
+     * Notes that a cursor has passed deleted keys, and tells it how far it may skip.
      *
-     * @param earlier the key of the cursor's last report if no key exists since then; otherwise null
+     * @param earlier the key of the cursor's last report, {@link #STEP_KEYS} deleted keys ago; null if a key exists
+     *     since then
      * @param key the last deleted key
      * @param revision the visible revision that the cursor reads
      * @return the new start of an ascending range, or the new exclusive end of a descending one; null to go on
      */
     public synchronized byte @Nullable [] skip(
             byte @Nullable [] earlier, byte[] key, boolean ascending, long revision) {
+        if (earlier == null && !isKnown(key)) {
+            return null;
+        }
         byte[] from = earlier == null ? key : earlier;
         byte[] low = ascending ? from : key;
         byte[] high = ascending ? key : from;
@@ -146,6 +150,16 @@ public final class DeletedStretches {
             stretches.removeLast();
         }
         return joined.borderAfter(key, ascending);
+    }
+
+    @GuardedBy("this")
+    private boolean isKnown(byte[] key) {
+        for (Stretch known : stretches) {
+            if (known.overlaps(key, key)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     @GuardedBy("this")

@@ -39,6 +39,9 @@ public final class RangeReader implements Closeable {
     /** A reader that passes so many deleted rows in the active memtable asks for a flush. */
     private static final int DELETED_ROWS_MAX = 4096;
 
+    /** After so many deleted rows in a row, a reader may ask whether they belong to a known stretch. */
+    private static final int EARLY_REPORT_ROWS = 2;
+
     private final VersionSet versions;
     private final Values values;
     private final boolean ascending;
@@ -82,6 +85,9 @@ public final class RangeReader implements Closeable {
 
     /** The key of that report; null if a row has existed since. */
     private byte @Nullable [] reported;
+
+    /** False if the last report led to no skip. So scattered tombstones cost a reader only one early report. */
+    private boolean reportsEarly = true;
 
     /** The number of keys that the current chunk has passed, deleted ones included. */
     private int passed;
@@ -351,18 +357,22 @@ public final class RangeReader implements Closeable {
 
     /** Moves to the next entry, or past deleted rows that earlier readers have passed. */
     private boolean advance(Version version, VersionCursor all) throws IOException {
-        byte[] border =
-                deletedInARow < DeletedStretches.STEP_KEYS ? null : skip(version, Arrays.copyOf(last, lastLength));
+        byte[] border = isReportDue() ? skip(version, Arrays.copyOf(last, lastLength)) : null;
         if (border == null) {
             return all.entries().next();
         }
         return (end == null || Arrays.compareUnsigned(border, end) < 0) && all.seek(border, end, true, revision);
     }
 
+    private boolean isReportDue() {
+        return deletedInARow >= (reportsEarly && reported == null ? EARLY_REPORT_ROWS : DeletedStretches.STEP_KEYS);
+    }
+
     /** Reports the deleted rows up to a key. Returns the border to which the cursor may skip, or null. */
     private byte @Nullable [] skip(Version version, byte[] key) {
         byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision);
         reported = key;
+        reportsEarly = border != null;
         deletedInARow = 0;
         return border;
     }
@@ -406,7 +416,7 @@ public final class RangeReader implements Closeable {
                 }
                 bytes += take(key, key.length, newest, unflushed);
             }
-            byte[] border = deletedInARow < DeletedStretches.STEP_KEYS ? null : skip(version, key);
+            byte[] border = isReportDue() ? skip(version, key) : null;
             if (border != null) {
                 found = (start == null || Arrays.compareUnsigned(start, border) < 0)
                         && all.seek(start, border, false, revision);
