@@ -14,6 +14,7 @@ import dev.varve.systemtests.requests.Wire.Answer;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
+import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -65,7 +66,7 @@ class PatienceTest {
 
     private static final int LARGE_BYTES = 128 << 10;
 
-    private record Client(Row row, Wire wire) {
+    private record Client(Row row, Wire wire, Answer first) {
         boolean watches() {
             return row.isFor("GET /v1/watch");
         }
@@ -162,8 +163,7 @@ class PatienceTest {
         List<Client> clients = new ArrayList<>();
         for (Row row : Requests.part(encrypted ? 1 : 0)) {
             Wire wire = connect(row.isRedis());
-            wire.call(row, INPUT, null);
-            clients.add(new Client(row, wire));
+            clients.add(new Client(row, wire, wire.call(row, INPUT, null)));
         }
         return clients;
     }
@@ -204,19 +204,33 @@ class PatienceTest {
                 .collect(Collectors.joining("\n"));
     }
 
-    /** In any cluster, a jump of the clock is a time without a leader. A watch ends then, and its client continues. */
+    /**
+     * In any cluster, a jump of the clock is a time without a leader. A watch ends then, and is reset if its client
+     * does not read that end. The client continues in both cases.
+     */
     private void assertWatchShows(Client client, String key) throws IOException {
-        String lines = client.wire.watchUntil(key);
+        String lines;
+        try {
+            lines = client.wire.watchUntil(key);
+        } catch (SocketException reset) {
+            assertThat(ShardLayout.IS_WANTED).as("%s", reset).isTrue();
+            lines = watchAgain(client, client.first.text(), key);
+        }
         if (ShardLayout.IS_WANTED && lines.endsWith("{\"end\":{\"code\":\"no-leader\"}}\n")) {
-            String last = lines.replaceAll("(?s).*\"revision\":\"([^\"]*)\".*", "$1");
-            try (Wire next = connect(false)) {
-                next.resetOnClose();
-                Row again = new Row(client.row.need(), client.row.line() + "&after=" + last, "");
-                assertThat(next.call(again, INPUT, null).status()).isEqualTo(200);
-                lines = next.watchUntil(key);
-            }
+            lines = watchAgain(client, lines, key);
         }
         assertThat(lines).contains(key);
+    }
+
+    /** Watches from the last revision in some lines until a key appears. */
+    private String watchAgain(Client client, String lines, String key) throws IOException {
+        String last = lines.replaceAll("(?s).*\"revision\":\"([^\"]*)\".*", "$1");
+        try (Wire next = connect(false)) {
+            next.resetOnClose();
+            Row again = new Row(client.row.need(), client.row.line() + "&after=" + last, "");
+            assertThat(next.call(again, INPUT, null).status()).isEqualTo(200);
+            return next.watchUntil(key);
+        }
     }
 
     /** The next reply belongs to the next command. */
