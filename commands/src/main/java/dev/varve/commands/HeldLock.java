@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.LockId;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.Slice;
@@ -23,9 +24,6 @@ final class HeldLock implements Role {
 
     /** Stands for an outcome that is not known. */
     static final long UNDECIDED = -1;
-
-    /** The memory that a locked key takes here and in the overlay. */
-    private static final int KEY_OBJECT_BYTES = 256;
 
     enum State {
         WAITING,
@@ -51,8 +49,11 @@ final class HeldLock implements Role {
 
     private final NavigableSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
 
-    /** The size of the keys that were not named. The admission does not count them. */
-    long unnamedBytes;
+    /** The {@link LockMemory} of the keys and ranges. */
+    long keyBytes;
+
+    /** The part of it that the node's budget has granted. */
+    long chargedBytes;
 
     /** The earliest deadline of the keys that the lock has shown as present. */
     long earliestLiveMicros = Long.MAX_VALUE;
@@ -92,12 +93,13 @@ final class HeldLock implements Role {
         this.namedKeys = namedKeys;
         this.ranges = holder.ranges;
         this.waits = waits;
-        keys.addAll(namedKeys);
+        keyBytes = ranges.stream().mapToLong(LockMemory::bytesOf).sum();
+        namedKeys.forEach(this::add);
     }
 
     /** Notes a key that the holder owns. */
     void add(byte[] key) {
-        unnamedBytes += keys.add(key) ? KEY_OBJECT_BYTES + key.length : 0;
+        keyBytes += keys.add(key) ? LockMemory.bytesOf(key) : 0;
     }
 
     boolean isPrepared() {

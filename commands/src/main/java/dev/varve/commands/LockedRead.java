@@ -32,12 +32,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockedRead implements Operation, Role {
 
-    /** A lock shows the values up to this length, and a page has those of rows. */
-    private static final int SHORT_BYTES = 4 << 10;
-
-    /** A reply takes no further value or item beyond this size. */
-    private static final int REPLY_BYTES = 256 << 10;
-
     private static final int ITEM_BYTES = 64;
 
     private final ShardLeader leader;
@@ -67,19 +61,30 @@ final class LockedRead implements Operation, Role {
     /**
      * Shows keys of a lock, when a write has ended. Keys whose deadline has passed expire first, and so do those in
      * the ranges that a write has locked. So the coordinator need not judge a deadline of another shard.
+     *
+     * @param readsValues whether short values are also read from disk
      */
     static void show(
             ShardLeader leader,
             HeldLock lock,
             List<byte[]> keys,
             List<KeyRange> ranges,
+            boolean readsValues,
             @Nullable PendingCommand write,
             Consumer<ShardReply> caller) {
         Function<WriteView, ShardReply> reading = view -> {
             List<@Nullable Stored> shown = new ArrayList<>(keys.size());
             long bytes = 0;
             for (byte[] key : keys) {
-                Stored found = view.prior().show(key, bytes < REPLY_BYTES ? SHORT_BYTES : -1);
+                int lengthMax = bytes < replyBytes(view) ? ShardReply.SHORT_BYTES : -1;
+                Stored found = view.prior().show(key, lengthMax);
+                if (readsValues
+                        && found != null
+                        && !found.isCold()
+                        && found.value() == null
+                        && found.length() <= lengthMax) {
+                    found = withValue(view, key, found);
+                }
                 bytes += found == null || found.value() == null ? 0 : found.length();
                 shown.add(found);
             }
@@ -90,6 +95,15 @@ final class LockedRead implements Operation, Role {
             return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown);
         };
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(write);
+    }
+
+    private static Stored withValue(WriteView view, byte[] key, Stored found) {
+        view.prior().needThread();
+        try {
+            return Objects.requireNonNullElse(view.state.keys().key(key, ShardReply.SHORT_BYTES, false), found);
+        } catch (StoreException e) {
+            return found; // A run that needs the value learns of the damage.
+        }
     }
 
     static void get(ShardLeader leader, HeldLock lock, ShardRequest.Get get, Consumer<ShardReply> caller) {
@@ -139,6 +153,11 @@ final class LockedRead implements Operation, Role {
         new LockedRead(leader, null, scan.tenant(), reading, caller).start(null);
     }
 
+    /** A run may keep only twice the largest write, and that can be small. */
+    private static int replyBytes(WriteView view) {
+        return Math.min(ShardReply.VALUES_BYTES, view.limits().writeBytesMax());
+    }
+
     private static Order order(boolean descending) {
         return descending ? Order.DESCENDING : Order.ASCENDING;
     }
@@ -152,13 +171,13 @@ final class LockedRead implements Operation, Role {
             byte[] key = cursor.key();
             if (!view.prior().isGone(key, cursor.deadlineMicros())) {
                 int length = cursor.valueLength();
-                boolean withValue = cursor.isHead() || (ofRows && length <= SHORT_BYTES);
+                boolean withValue = cursor.isHead() || (ofRows && length <= ShardReply.SHORT_BYTES);
                 long itemBytes = (long) ITEM_BYTES + key.length + (withValue ? length : 0);
                 view.hold(itemBytes);
                 bytes += itemBytes;
                 byte[] value = withValue ? cursor.value() : null;
                 items.add(new Item(key, new Stored(cursor.revision(), 0, cursor.isHead(), length, value)));
-                if (items.size() >= itemsMax || bytes >= REPLY_BYTES) {
+                if (items.size() >= itemsMax || bytes >= replyBytes(view)) {
                     return new Entries(items, true);
                 }
             }

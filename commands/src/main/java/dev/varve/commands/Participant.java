@@ -4,11 +4,13 @@ import dev.varve.commands.HeldLock.State;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockId;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -56,6 +58,8 @@ final class Participant {
 
     private final ShardLeader leader;
     private final ShardSteps steps;
+    private final LockMemory limit;
+    private final FairBudget keyMemory;
     private final Map<AttemptId, HeldLock> locks = new LinkedHashMap<>();
 
     /** The locks that are prepared, in the order of their revisions. */
@@ -66,6 +70,8 @@ final class Participant {
     Participant(ShardLeader leader) {
         this.leader = leader;
         this.steps = leader.steps;
+        this.limit = steps.memory().node().lockMemory;
+        this.keyMemory = steps.memory().node().lockedKeys;
     }
 
     // ---- Step 1: lock ----
@@ -79,12 +85,20 @@ final class Participant {
         if (!isOwn(request.keys(), request.ranges())) {
             reply(caller, new ShardReply.Moved(leader.descriptor()));
             return;
+        } else if (lock == null
+                && request.keys().stream().mapToLong(LockMemory::bytesOf).sum() > limit.bytesMax()) {
+            reply(caller, ShardReply.of(limit.tooLarge())); // The other node has more memory.
+            return;
         } else if (lock == null) {
             lock = newLock(request.attempt(), request.tenant(), request.keys(), request.ranges(), request.waits());
             if (!request.waits() && steps.overlay().hasWaiting(lock.holder)) {
                 reply(caller, new ShardReply.Busy());
                 return;
+            } else if (!holdKeys(lock)) {
+                reply(caller, ShardReply.of(leader.lacksMemory()));
+                return;
             } else if (!steps.admission().enter(lock.holder)) {
+                releaseKeys(lock);
                 reply(caller, ShardReply.of(steps.admission().overloaded(request.tenant())));
                 return;
             }
@@ -96,7 +110,7 @@ final class Participant {
         }
         lock.sinceNanos = steps.state().nanos();
         if (lock.state == State.HELD) {
-            show(lock, request.keys(), request.ranges(), caller);
+            show(lock, request.keys(), request.ranges(), false, caller);
         } else {
             lock.callers.add(caller);
             failStalled();
@@ -134,14 +148,14 @@ final class Participant {
             steps.refuse(lock.holder, WrongShard.failure(leader.descriptor()));
         } else if (lock.state == State.WAITING) {
             lock.state = State.HELD;
-            HeldLock.take(lock.callers).forEach(caller -> show(lock, lock.namedKeys, lock.ranges, caller));
+            HeldLock.take(lock.callers).forEach(caller -> show(lock, lock.namedKeys, lock.ranges, false, caller));
         }
     }
 
     void extend(ShardRequest.Extend request, Consumer<ShardReply> caller) {
         withLock(request.attempt(), request.lock(), caller, lock -> {
             if (isOwn(request.keys(), List.of())) {
-                show(lock, request.keys(), List.of(), caller);
+                show(lock, request.keys(), List.of(), true, caller);
             } else {
                 reply(caller, new ShardReply.Moved(leader.descriptor()));
             }
@@ -149,7 +163,8 @@ final class Participant {
     }
 
     /** Takes the keys that a lock does not have yet, and shows all when their pending writes have ended. */
-    private void show(HeldLock lock, List<byte[]> keys, List<KeyRange> ranges, Consumer<ShardReply> caller) {
+    private void show(
+            HeldLock lock, List<byte[]> keys, List<KeyRange> ranges, boolean readsValues, Consumer<ShardReply> caller) {
         PendingCommand write = ranges.isEmpty() ? null : steps.lastWrite();
         for (byte[] key : keys) {
             HeldKey used = new HeldKey(key);
@@ -160,22 +175,36 @@ final class Participant {
             lock.add(key);
             write = PendingCommand.later(write, used.writer);
         }
-        long bytesMax = Slices.rowBytesMax(steps.state());
-        if (lock.unnamedBytes > bytesMax) {
-            reply(caller, ShardReply.of(ForeignKeys.tooLarge("lock", lock.unnamedBytes, bytesMax)));
-        } else if (!hold(lock, 0)) {
+        if (lock.keyBytes > limit.bytesMax()) {
+            reply(caller, ShardReply.of(limit.tooLarge()));
+        } else if (!holdKeys(lock)) {
             reply(caller, ShardReply.of(leader.lacksMemory()));
         } else {
-            LockedRead.show(leader, lock, keys, ranges, write, caller);
+            LockedRead.show(leader, lock, keys, ranges, readsValues, write, caller);
         }
     }
 
-    /** Takes the memory of a lock and of the copies of its slice. Returns false if there is none. */
-    private boolean hold(HeldLock lock, long sliceBytes) {
-        return steps.memory()
-                .tryHold(
-                        Objects.requireNonNull(lock.holder.valueShare),
-                        lock.unnamedBytes + (1 + PendingCommand.LOG_COPIES) * sliceBytes);
+    /** Takes the memory for the keys that a lock has by now. Returns false if there is none. */
+    private boolean holdKeys(HeldLock lock) {
+        if (lock.keyBytes > lock.chargedBytes
+                && keyMemory.tryTake(lock.holder.tenant(), lock.keyBytes - lock.chargedBytes)) {
+            lock.chargedBytes = lock.keyBytes;
+        }
+        return lock.chargedBytes == lock.keyBytes;
+    }
+
+    private void releaseKeys(HeldLock lock) {
+        keyMemory.release(lock.holder.tenant(), lock.chargedBytes);
+        lock.chargedBytes = 0;
+    }
+
+    private static ValueMemory.Share share(HeldLock lock) {
+        return Objects.requireNonNull(lock.holder.valueShare);
+    }
+
+    /** Returns the memory of a slice and of its copies. */
+    private static long bytesOf(Slice slice) {
+        return (1L + PendingCommand.LOG_COPIES) * slice.frames().length;
     }
 
     /** Passes a lock to an action if it is valid. Otherwise it replies that the lock is lost. */
@@ -233,13 +262,17 @@ final class Participant {
     }
 
     private void prepare(HeldLock lock, Slice slice, Consumer<ShardReply> caller) {
-        byte[] row = lock.row(slice).encode();
         Proposer log = steps.proposer();
+        byte[] row;
         try {
+            // The home may have more memory. The memory of the keys covers their deadline rows.
+            Slices.requireHeap(steps.state(), slice.frames().length - lock.keyBytes);
+            if (!steps.memory().tryHold(share(lock), bytesOf(slice))) {
+                throw leader.lacksMemory();
+            }
+            row = lock.row(slice).encode();
             if (row.length > Slices.rowBytesMax(steps.state())) {
                 throw ForeignKeys.tooLarge("store", row.length, Slices.rowBytesMax(steps.state()));
-            } else if (!hold(lock, slice.frames().length)) {
-                throw leader.lacksMemory();
             }
             log.reserve(slice.claim(), (long) row.length + slice.frames().length);
         } catch (StoreException e) {
@@ -447,6 +480,7 @@ final class Participant {
     void ended(HeldLock lock, @Nullable StoreException reason) {
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
+        releaseKeys(lock);
         if (prepared.remove(lock)) {
             steps.proposer().release(lock.slice.frames().length);
         }
@@ -461,14 +495,16 @@ final class Participant {
 
     // ---- Epochs ----
 
-    /** Rebuilds the locks and the reserved space of the prepared rows. No limit refuses that. */
+    /** Rebuilds the locks, the memory and the reserved space of the prepared rows. No limit refuses that. */
     void resume(List<Found> rows) {
         for (Found found :
                 rows.stream().sorted(Comparator.comparingLong(Found::revision)).toList()) {
             PreparedRow row = found.row;
             HeldLock lock = newLock(row.attempt(), Tenant.SYSTEM, row.keys(), row.ranges(), false);
             steps.admission().charge(lock.holder);
-            var _ = hold(lock, row.slice().frames().length);
+            keyMemory.charge(Tenant.SYSTEM, lock.keyBytes);
+            lock.chargedBytes = lock.keyBytes;
+            steps.memory().charge(share(lock), bytesOf(row.slice()));
             steps.proposer().reserve(SpaceClaim.DELETES, row.slice().frames().length);
             enter(lock);
             markPrepared(lock, State.PREPARED, row.slice(), found.revision);

@@ -295,6 +295,13 @@ final class PendingCommand implements WriteCallback {
         return keys;
     }
 
+    /** Returns the users' keys that the command names or has used, some perhaps twice. */
+    List<byte[]> userKeys() {
+        List<byte[]> keys = command.keys();
+        used.forEach(key -> keys.add(key.key));
+        return keys;
+    }
+
     /** Returns the event loop for a second quick run, or null. The pool reads several keys sooner, in parallel. */
     @Nullable
     Executor loopForSecondRun() {

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import java.util.List;
@@ -47,6 +48,14 @@ public final class SequencerMemory {
 
     final FairBudget large;
 
+    final LockMemory lockMemory;
+
+    /** For the keys of spanning writes in their homes: see {@link HomeMemory}. */
+    final FairBudget homeKeys;
+
+    /** For the keys of participants' locks. Nobody waits for it, and the homes on this node cannot use it up. */
+    final FairBudget lockedKeys;
+
     /** See {@link Admission#isCrowded}. */
     volatile boolean crowded;
 
@@ -88,11 +97,24 @@ public final class SequencerMemory {
         this.values = new FairBudget(capacity, capacity / 4);
         long spareBytes = state.heapBytes() - REQUEST_COPIES * writeBytes;
         this.large = new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, 0, ValueMemory.LARGE_BYTES_MAX), 0);
+        this.lockMemory = LockMemory.ofHeap(state.heapBytes());
+        this.homeKeys = keyBudget(lockMemory.bytesMax());
+        this.lockedKeys = keyBudget(lockMemory.bytesMax());
+    }
+
+    /** The largest command fits beside some small ones. */
+    private static FairBudget keyBudget(long commandBytes) {
+        return new FairBudget(commandBytes + commandBytes / 8, commandBytes / 8);
     }
 
     /** Returns the bytes of the commands in flight and of their values, in all sequencers. */
     public long usedBytes() {
-        return bytes.used() + values.used() + large.used();
+        return bytes.used() + values.used() + large.used() + keyBytes();
+    }
+
+    /** Returns the memory of the keys that are locked for commands across shards. */
+    long keyBytes() {
+        return homeKeys.used() + lockedKeys.used();
     }
 
     void join(Consumer<Progress.Runs> sequencer) {

@@ -10,6 +10,7 @@ import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.FrameCursor;
@@ -36,6 +37,9 @@ final class Slices implements Proposer {
 
     private static final byte[] UNBOUNDED = {};
 
+    /** The heap must hold a write so many times. One node may be its home, and lead or follow each participant. */
+    private static final int HEAP_COPIES = 20;
+
     private final Proposer log;
     private final StateReader state;
     private final AttemptId attempt;
@@ -59,6 +63,18 @@ final class Slices implements Proposer {
         return 2L * state.limits().writeBytesMax();
     }
 
+    /** Refuses changes whose copies would not fit into the heap of this node. */
+    static void requireHeap(StateReader state, long bytes) {
+        long bytesMax = state.heapBytes() / HEAP_COPIES;
+        if (bytes > bytesMax) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write has keys in several shards and would store at least " + bytes + " bytes, the limit is "
+                            + bytesMax + "; nothing was written. Start the nodes with a larger --memory, or keep the"
+                            + " keys in one shard with `varve shards keep`");
+        }
+    }
+
     @Override
     public PreparedWrite prepare(
             WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback) {
@@ -66,6 +82,17 @@ final class Slices implements Proposer {
         if (bytes > state.batchBytesMax()) {
             throw ForeignKeys.tooLarge("store", bytes, state.batchBytesMax());
         }
+        requireHeap(state, bytes);
+        divide(batch, rows);
+        Slice own = of(home.id());
+        slices.remove(home.id());
+        homeClaim = own.claim();
+        homeBytes = own.frames().length;
+        return log.prepare(new WriteBatch(), write -> addDecision(own.addTo(write)), durability, callback);
+    }
+
+    /** Makes the slices. Its other copies of the write are garbage before the decision is encoded. */
+    private void divide(WriteBatch batch, @Nullable SystemRows rows) {
         FrameEncoder whole = batch.isEmpty() ? new FrameEncoder(0) : log.encode(batch);
         if (rows != null) {
             rows.addTo(whole);
@@ -84,11 +111,6 @@ final class Slices implements Proposer {
                 throw ForeignKeys.tooLarge("store", slice.frames().length, rowBytesMax(state));
             }
         }
-        Slice own = of(home.id());
-        slices.remove(home.id());
-        homeClaim = own.claim();
-        homeBytes = own.frames().length;
-        return log.prepare(new WriteBatch(), write -> addDecision(own.addTo(write)), durability, callback);
     }
 
     private void deal(FrameCursor frame, List<Descriptor> shards, Map<Integer, FrameEncoder> frames) {

@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.PendingCommand.Follower;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.Setback;
 import dev.varve.commands.shards.ShardRequest;
@@ -41,6 +42,8 @@ final class SpanningWrite implements Role {
     private final ShardSteps steps;
     private final Coordinator coordinator;
     private final PendingCommand pending;
+    private final LockMemory limit;
+    private final HomeMemory keyMemory;
     private int attempts;
 
     /** Null between attempts. */
@@ -56,12 +59,14 @@ final class SpanningWrite implements Role {
         this.steps = leader.steps;
         this.coordinator = coordinator;
         this.pending = pending;
+        this.limit = steps.memory().node().lockMemory;
+        this.keyMemory = new HomeMemory(steps.memory().node().homeKeys, pending.tenant());
     }
 
     private final class Attempt implements LockSet.Owner {
         final AttemptId id = coordinator.begin();
         final Descriptor home = leader.descriptor();
-        final LockSet locks = new LockSet(leader.calls, id, pending.tenant(), this);
+        final LockSet locks = new LockSet(leader.calls, id, pending.tenant(), limit, this);
         final Progress progress = pending.progress();
         State state = State.LOCKING;
 
@@ -160,18 +165,43 @@ final class SpanningWrite implements Role {
             giveUp();
             return;
         }
+        List<byte[]> keys = pending.userKeys();
+        List<KeyRange> ranges = pending.ranges;
+        if (!holdsMemory(limit.bytesOf(keys, ranges))) {
+            return;
+        }
         steps.waiting().enqueue(pending);
         Attempt next = new Attempt();
         attempt = next;
-        List<byte[]> keys = pending.keys().stream()
-                .filter(key -> !key.isRow())
-                .map(key -> key.key)
-                .toList();
-        List<KeyRange> ranges = pending.ranges;
         steps.later(() -> next.locks.lock(keys, ranges, next.then(() -> {
             next.state = State.LOCKED;
             steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
         })));
+    }
+
+    /** Takes the memory for the keys. Returns false if the command waits for it, or was refused. */
+    private boolean holdsMemory(long bytes) {
+        if (bytes > limit.bytesMax()) {
+            steps.refuse(pending, limit.tooLarge());
+            return false;
+        } else if (keyMemory.tryHold(bytes)) {
+            return true;
+        }
+        leaveHome();
+        pending.waitsFor(WaitObserver.Wait.MEMORY);
+        keyMemory.await(bytes, () -> leader.calls.later(() -> steps.locked(this::returnHome), 0));
+        return false;
+    }
+
+    private void leaveHome() {
+        steps.memory().reduce(pending, 0);
+        steps.waiting().dequeue(pending);
+    }
+
+    private void returnHome() {
+        if (!ended) {
+            steps.waiting().awaitTurn(pending);
+        }
     }
 
     // ---- Step 2: run ----
@@ -321,14 +351,9 @@ final class SpanningWrite implements Role {
         } else if (pauseMillis == 0) {
             steps.waiting().awaitTurn(pending);
         } else {
-            steps.memory().reduce(pending, 0);
-            steps.waiting().dequeue(pending);
+            leaveHome();
             // Commands that have competed for memory must not retry at the same time.
-            leader.after(pauseMillis + steps.state().random().nextLong(pauseMillis / 2 + 1), () -> {
-                if (!ended) {
-                    steps.waiting().awaitTurn(pending);
-                }
-            });
+            leader.after(pauseMillis + steps.state().random().nextLong(pauseMillis / 2 + 1), this::returnHome);
         }
     }
 
@@ -368,6 +393,7 @@ final class SpanningWrite implements Role {
     private void end() {
         abort();
         ended = true;
+        keyMemory.release();
         pending.waitsFor(null);
         coordinator.ended(this);
     }

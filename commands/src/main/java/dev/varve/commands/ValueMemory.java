@@ -119,6 +119,14 @@ final class ValueMemory {
         return tryHoldAll(share, Math.min(wanted, commandBytesMax));
     }
 
+    /** Counts memory that a command has already, whether it fits or not. Its share must be empty. */
+    void charge(Share share, long bytes) {
+        synchronized (node) {
+            share.bytes = Math.min(bytes, commandBytesMax);
+            budget.charge(share.tenant, share.bytes);
+        }
+    }
+
     /** Like {@link #tryHold}, but counts all the bytes. They are at most {@link #runBytesMax}. */
     boolean tryHoldAll(Share share, long bytes) {
         if (bytes <= FREE_BYTES) {
@@ -259,7 +267,7 @@ final class ValueMemory {
     }
 
     long usedBytes() {
-        return budget.used() + large.used();
+        return budget.used() + large.used() + node.keyBytes();
     }
 
     @GuardedBy("node")

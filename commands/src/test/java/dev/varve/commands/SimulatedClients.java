@@ -12,6 +12,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.ReadLocks;
 import dev.varve.commands.shards.RemoteKeys;
@@ -73,7 +74,7 @@ final class SimulatedClients {
         this.cluster = cluster;
         this.random = cluster.random;
         this.node = cluster.new Node();
-        this.readLocks = new ReadLocks(node, 1);
+        this.readLocks = new ReadLocks(node, 1, LockMemory.ofHeap(Long.MAX_VALUE));
     }
 
     private <T> T any(List<T> choices) {

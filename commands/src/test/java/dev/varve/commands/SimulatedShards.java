@@ -36,6 +36,7 @@ import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -98,11 +99,17 @@ final class SimulatedShards {
     @Nullable
     SequencerMemory memory;
 
+    /** The heap of the nodes. A sequencer derives its budgets from it when its shard is split off. */
+    long heapBytes = Long.MAX_VALUE;
+
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;
 
     /** The requests that never arrive. */
     BiPredicate<Integer, ShardRequest> dropped = (shard, request) -> false;
+
+    /** The time that replies to a request take longer than usual. */
+    ToLongFunction<ShardRequest> replyMillis = request -> 0;
 
     /** Whether the faults include those after which keys stay locked for seconds. Few commands meet each other then. */
     private final boolean stalls;
@@ -316,7 +323,7 @@ final class SimulatedShards {
         if (!isLost() && !dropped.test(shard, request)) {
             soon(() -> replica.leader.handle(request, reply -> {
                 if (!isLost()) {
-                    soon(() -> once.accept(reply));
+                    after(delayMillis() + replyMillis.applyAsLong(request), () -> once.accept(reply));
                 }
             }));
         }

@@ -163,6 +163,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     }
 
     @Override
+    public long heapBytes() {
+        return cluster.heapBytes;
+    }
+
+    @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
         return cursor(values, range, order);
     }

@@ -10,8 +10,10 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.ReadLocks;
+import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
@@ -23,10 +25,13 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -35,6 +40,11 @@ class SpanningWriteTest {
 
     private static final int REQUESTS = 1;
     private static final int DEADLINES = 4;
+
+    private static final long SMALL_HEAP = 64L << 20;
+
+    /** So many keys of six bytes fit the limit of that heap. */
+    private static final int KEYS_MAX = 5698;
 
     private SimulatedShards cluster = new SimulatedShards(1, null).splitAt("h", "p");
 
@@ -107,7 +117,7 @@ class SpanningWriteTest {
 
     private LockSet lock(List<byte[]> keys, List<KeyRange> ranges) {
         CompletableFuture<LockSet> locked = new CompletableFuture<>();
-        new ReadLocks(cluster.catalogue, cluster.stamp())
+        new ReadLocks(cluster.catalogue, cluster.stamp(), LockMemory.ofHeap(cluster.heapBytes))
                 .lock(Tenant.ANONYMOUS, keys, ranges, Long.MAX_VALUE, (locks, failure) -> locked.complete(locks));
         return cluster.catalogue.await(locked);
     }
@@ -267,6 +277,177 @@ class SpanningWriteTest {
 
         assertThat(write(batch).failure).isNull();
         assertThat(List.of(keys(1).size(), keys(2).size(), keys(3).size())).containsExactly(1, 1, 2);
+    }
+
+    /** Starts a cluster whose shards lie on one node with this heap. */
+    private void onOneNode(long heapBytes) {
+        cluster = new SimulatedShards(1, null);
+        cluster.heapBytes = heapBytes;
+        cluster.memory = new SequencerMemory(leader(0).store, SequencerLimits.defaults());
+        cluster.splitAt("h", "p");
+    }
+
+    /** Returns distinct keys of six bytes. */
+    private static List<byte[]> manyKeys(String letter, int count) {
+        return IntStream.range(0, count)
+                .mapToObj(i -> bytes(letter + (10_000 + i)))
+                .toList();
+    }
+
+    /** Puts a key in shard 1, and locks further ones. */
+    private static Command putIfAbsent(String home, List<byte[]> absent) {
+        Write write = puts(home).ifAbsent(bytes(home));
+        absent.forEach(write::ifAbsent);
+        return write.command(Sender.ANONYMOUS);
+    }
+
+    private static void assertNamesMemory(StoreException failure) {
+        assertThat(failure.kind()).isEqualTo(StoreException.Kind.TOO_LARGE);
+        assertThat(failure).hasMessageContainingAll("the limit is", "--memory", "`varve shards keep`");
+    }
+
+    @Test
+    void theLimitForKeysFollowsTheHeap() {
+        List<byte[]> keys = List.of(new byte[16]);
+
+        assertThat(List.of(96L << 20, 512L << 20, 1L << 30, Long.MAX_VALUE))
+                .map(LockMemory::ofHeap)
+                .map(limit -> limit.bytesMax() / limit.bytesOf(keys, List.of()))
+                .containsExactly(10_538L, 101_871L, 214_281L, 337_230L);
+    }
+
+    @Test
+    void aCommandWithTooManyKeysIsRefusedBeforeItSendsAMessage() {
+        onOneNode(SMALL_HEAP);
+        List<ShardRequest> sent = new ArrayList<>();
+        cluster.dropped = (shard, request) -> !sent.add(request);
+        List<byte[]> keys = manyKeys("q", KEYS_MAX + 1);
+        List<StoreException> reads = new ArrayList<>();
+
+        assertNamesMemory(failure(await(send(putIfAbsent("a", keys)))));
+        new ReadLocks(cluster.catalogue, 1, LockMemory.ofHeap(SMALL_HEAP))
+                .lock(Tenant.ANONYMOUS, keys, List.of(), Long.MAX_VALUE, (_, failure) -> reads.add(failure));
+
+        assertNamesMemory(reads.getFirst());
+        assertThat(sent).isEmpty();
+        assertThat(keys(1)).isEmpty();
+        assertThat(await(send(putIfAbsent("a", keys.subList(1, KEYS_MAX)))).failure)
+                .isNull();
+        assertThat(await(send(putIfAbsent("b", Collections.nCopies(2 * KEYS_MAX, bytes("q"))))).failure)
+                .isNull();
+    }
+
+    @Test
+    void aScriptCannotLockTooManyKeysThatItDoesNotName() {
+        onOneNode(SMALL_HEAP);
+        String tail = "k".repeat(4000);
+
+        Answer answer = run("a", view -> {
+            for (int i = 0; i < 200; i++) {
+                view.find(bytes((i % 2 == 0 ? "i" : "q") + i + tail));
+            }
+        });
+
+        assertNamesMemory(failure(answer));
+    }
+
+    @Test
+    void aParticipantWithLessMemoryThanTheHomeRefusesTooManyKeys() {
+        cluster = new SimulatedShards(1, null).splitAt();
+        cluster.heapBytes = SMALL_HEAP;
+        cluster.split(bytes("p"), () -> {});
+        cluster.runFor(2000);
+
+        assertNamesMemory(failure(await(send(putIfAbsent("a", manyKeys("q", KEYS_MAX + 1))))));
+        assertThat(keys(1)).isEmpty();
+    }
+
+    @Test
+    void commandsWhoseKeysDoNotFitTogetherTakeTurns() {
+        onOneNode(SMALL_HEAP);
+        SequencerMemory memory = Objects.requireNonNull(cluster.memory);
+        long oneCommand = (KEYS_MAX - 10) * LockMemory.bytesOf(new byte[6]);
+        List<Long> used = new ArrayList<>();
+        cluster.dropped = (shard, request) ->
+                request instanceof ShardRequest.Prepare && !used.add(memory.usedBytes() / oneCommand);
+
+        List<Answer> answers = List.of("i", "q", "r").stream()
+                .map(letter -> send(putIfAbsent("a" + letter, manyKeys(letter, KEYS_MAX - 10))))
+                .toList();
+
+        assertThat(answers).allMatch(answer -> await(answer).committed > 0);
+        assertThat(used).as("the keys count in the home and in the participant").containsOnly(2L);
+    }
+
+    @Test
+    void aParticipantRefusesLocksWhileItsMemoryIsTaken() {
+        onOneNode(SMALL_HEAP);
+        LockSet locks = lock(manyKeys("i", KEYS_MAX), List.of());
+        Answer waiting = send(putIfAbsent("a", manyKeys("q", KEYS_MAX / 4)));
+        cluster.runFor(100);
+        assertThat(waiting.given).isFalse();
+
+        locks.close();
+
+        assertThat(await(waiting).committed).isPositive();
+    }
+
+    @Test
+    void theNextLeaderCountsTheKeysOfAPreparedRow() {
+        cluster.dropped =
+                (shard, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        assertThat(await(send(putIfAbsent("a", manyKeys("q", 1000)))).committed).isPositive();
+
+        cluster.group(3).elect();
+        cluster.runUntil(() -> cluster.group(3).leader != null);
+
+        assertThat(leader(3).sequencer.stats().bytesInFlight()).isGreaterThan(1000 * LockMemory.bytesOf(new byte[6]));
+    }
+
+    @Test
+    void changesAcrossShardsMustFitIntoTheHeap() {
+        int bytes = SimulatedStore.BATCH_BYTES_MAX / 2;
+        onOneNode(20L * bytes);
+
+        assertNamesMemory(failure(write(puts("a").put(bytes("q"), new byte[bytes]))));
+        assertThat(List.of(keys(1), keys(3))).allMatch(List::isEmpty);
+        assertThat(write(puts("a").put(bytes("q"), new byte[bytes - 100])).failure)
+                .isNull();
+    }
+
+    @Test
+    void aLockLastsWhileItsLeaderReadsItsKeys() {
+        cluster.replyMillis = request -> request instanceof ShardRequest.Lock ? 2700 : 0;
+
+        assertThat(write(puts("a", "q")).committed).isPositive();
+    }
+
+    @Test
+    void theValuesOfManyKeysNeedFewMessages() {
+        List<byte[]> keys = manyKeys("q", 3000).reversed();
+        for (int from = 0; from < keys.size(); from += 100) {
+            Write batch = new Write();
+            keys.subList(from, from + 100).forEach(key -> batch.put(key, Arrays.copyOf(key, 100)));
+            write(batch);
+        }
+        LockSet locks = lock(keys, List.of());
+        RemoteKeys remote = new RemoteKeys(locks);
+        List<ShardRequest> sent = new ArrayList<>();
+        cluster.dropped = (shard, request) -> !sent.add(request);
+
+        for (byte[] key : keys) {
+            assertThat(Objects.requireNonNull(remote.key(key, Integer.MAX_VALUE, false))
+                            .value())
+                    .isEqualTo(Arrays.copyOf(key, 100));
+        }
+        assertThat(sent).hasSizeLessThan(20);
+        for (byte[] key : keys.subList(1000, 1010).reversed()) {
+            assertThat(Objects.requireNonNull(remote.key(key, Integer.MAX_VALUE, false))
+                            .value())
+                    .isEqualTo(Arrays.copyOf(key, 100));
+        }
+        locks.close();
+        assertThat(locks.keys()).as("the next attempt keeps the order").isEqualTo(keys);
     }
 
     @Test

@@ -6,6 +6,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.ReadLocks;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
@@ -168,7 +169,10 @@ public final class ShardReads {
 
     synchronized ReadLocks locks() {
         if (locks == null) {
-            locks = new ReadLocks(shards.calls(), shards.environment().random().nextLong());
+            locks = new ReadLocks(
+                    shards.calls(),
+                    shards.environment().random().nextLong(),
+                    LockMemory.ofHeap(shards.environment().heapBytes()));
         }
         return locks;
     }

@@ -22,6 +22,9 @@ final class LeaderCalls implements ShardCalls {
     /** No request waits longer than three seconds at its leader. */
     private static final long ANSWER_MILLIS = 5000;
 
+    /** A lock gets a further millisecond for so many keys, which its leader may have to read from disk. */
+    private static final int KEYS_PER_MILLI = 5;
+
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
     private static final ShardReply NO_PLACE = new ShardReply.Unavailable("too many reads of this node wait for it");
@@ -146,7 +149,8 @@ final class LeaderCalls implements ShardCalls {
         if (request.isUrgent()) {
             transport.callUrgently(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
         } else {
-            transport.call(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
+            int keys = request instanceof ShardRequest.Lock lock ? lock.keys().size() : 0;
+            transport.call(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS + keys / KEYS_PER_MILLI, callback);
         }
     }
 

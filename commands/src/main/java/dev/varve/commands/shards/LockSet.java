@@ -23,6 +23,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +43,16 @@ public final class LockSet implements AutoCloseable {
     /** The memory of a locked key, besides its bytes. */
     private static final int KEY_OBJECT_BYTES = 128;
 
-    /** Values that have come with their locks are kept up to this size of the set. Others are read again. */
+    /** Values that have come with their locks are kept up to this size. Others are read again. */
     private static final int KEPT_BYTES_MAX = 1 << 20;
+
+    /** The values that are read ahead may take so much more. The shards have equal parts of it. */
+    private static final int AHEAD_BYTES_MAX = 1 << 20;
+
+    private static final int AHEAD_KEYS_MIN = 4;
+
+    /** A leader may have to read each of these values from disk. */
+    private static final int AHEAD_KEYS_MAX = 512;
 
     /** The command that makes the attempt. */
     public interface Owner {
@@ -73,6 +82,30 @@ public final class LockSet implements AutoCloseable {
         default void advanced(int idleMillis) {}
     }
 
+    /** A key as its lock has shown it. Guarded by the set. */
+    private static final class Shown {
+        final byte[] key;
+
+        /** The position among the named keys of its part, or -1 if the key was not named. */
+        int index = -1;
+
+        /** Null if the key is absent. */
+        @Nullable
+        Stored stored = Stored.COLD;
+
+        Shown(byte[] key) {
+            this.key = key;
+        }
+
+        /** Returns the length of a short value that is not at hand, or -1. */
+        int missingBytes() {
+            Stored known = stored;
+            return known == null || known.isCold() || known.value() != null || known.length() > ShardReply.SHORT_BYTES
+                    ? -1
+                    : known.length();
+        }
+    }
+
     /** The keys and ranges that the attempt locks in one shard. */
     private static final class Part {
         final int shard;
@@ -82,6 +115,21 @@ public final class LockSet implements AutoCloseable {
 
         final List<byte[]> keys = new ArrayList<>();
         final List<KeyRange> ranges = new ArrayList<>(0);
+
+        /** One for each of the keys. Guarded by the set, like the next three fields. */
+        List<Shown> shown = new ArrayList<>();
+
+        /** The keys whose values were last read ahead. */
+        List<Shown> ahead = List.of();
+
+        /** The position behind these keys. */
+        int aheadEnd;
+
+        /** The number of positions that the last read ahead could cover. */
+        int aheadKeys;
+
+        /** Whether a request for the lock has no reply yet. Its leader may hold the lock, and be reading the keys. */
+        volatile boolean isAsked;
 
         /** Null unless the lock is held. */
         volatile @Nullable Locked locked;
@@ -102,6 +150,7 @@ public final class LockSet implements AutoCloseable {
     final ShardCalls calls;
     final AttemptId attempt;
     final Tenant tenant;
+    private final LockMemory limit;
     private final Owner owner;
 
     /** The parts of the named keys are in the order of their keys. Others follow. */
@@ -109,10 +158,25 @@ public final class LockSet implements AutoCloseable {
 
     /** The keys that were named or tried, as their locks have shown them. */
     @GuardedBy("this")
-    private final NavigableMap<byte[], Optional<Stored>> shown = new TreeMap<>(Arrays::compareUnsigned);
+    private final NavigableMap<byte[], Shown> shown = new TreeMap<>(Arrays::compareUnsigned);
 
     @GuardedBy("this")
-    private long sizeBytes;
+    private final List<byte[]> unnamed = new ArrayList<>(0);
+
+    /** The memory of the keys in this set. */
+    @GuardedBy("this")
+    private long keyBytes;
+
+    /** Their {@link LockMemory}, with that of the ranges. */
+    @GuardedBy("this")
+    private long lockBytes;
+
+    @GuardedBy("this")
+    private long keptBytes;
+
+    /** The size of the short values that may be read ahead. */
+    @GuardedBy("this")
+    private long missingBytes;
 
     @GuardedBy("this")
     private long revision;
@@ -125,10 +189,11 @@ public final class LockSet implements AutoCloseable {
 
     private volatile @Nullable Setback setback;
 
-    public LockSet(ShardCalls calls, AttemptId attempt, Tenant tenant, Owner owner) {
+    public LockSet(ShardCalls calls, AttemptId attempt, Tenant tenant, LockMemory limit, Owner owner) {
         this.calls = calls;
         this.attempt = attempt;
         this.tenant = tenant;
+        this.limit = limit;
         this.owner = owner;
     }
 
@@ -148,7 +213,7 @@ public final class LockSet implements AutoCloseable {
         callAll(
                 parts,
                 part -> new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, false),
-                (part, reply) -> reply instanceof ShardReply.Busy || isLocked(part, part.keys, reply),
+                (part, reply) -> reply instanceof ShardReply.Busy || isLocked(part, part.shown, reply),
                 failed -> {
                     if (failed == null) {
                         unlockAboveBusy(done);
@@ -158,22 +223,25 @@ public final class LockSet implements AutoCloseable {
                 });
     }
 
-    /** Groups keys and ranges by their shards. Returns false if one of these is not known. */
+    /** Groups keys and ranges by their shards. Returns false if there is a setback. */
     private boolean plan(List<byte[]> keys, List<KeyRange> ranges) {
         Map<Integer, Part> byShard = new LinkedHashMap<>();
         Descriptor home = owner.home();
         for (byte[] key : keys) {
-            if ((home == null || !home.has(key)) && isNew(key)) {
+            Shown added = home != null && home.has(key) ? null : add(key);
+            if (added != null) {
                 Descriptor shard = shardWith(key);
-                if (shard == null) {
+                if (shard == null || setback != null) {
                     return false;
                 }
-                byShard.computeIfAbsent(shard.id(), id -> new Part(id, key))
-                        .keys
-                        .add(key);
+                Part part = byShard.computeIfAbsent(shard.id(), id -> new Part(id, key));
+                added.index = part.keys.size();
+                part.keys.add(key);
+                part.shown.add(added);
             }
         }
         for (KeyRange range : ranges) {
+            count(LockMemory.bytesOf(range));
             for (Piece piece : pieces(range)) {
                 byShard.computeIfAbsent(piece.shard, id -> new Part(id, Descriptor.start(piece.range)))
                         .ranges
@@ -189,10 +257,23 @@ public final class LockSet implements AutoCloseable {
         return true;
     }
 
-    private synchronized boolean isNew(byte[] key) {
-        boolean isNew = shown.putIfAbsent(key, Optional.of(Stored.COLD)) == null;
-        sizeBytes += isNew ? KEY_OBJECT_BYTES + key.length : 0;
-        return isNew;
+    /** Adds a key. Returns null if the set has it already. */
+    private synchronized @Nullable Shown add(byte[] key) {
+        Shown added = new Shown(key);
+        if (shown.putIfAbsent(key, added) != null) {
+            return null;
+        }
+        keyBytes += KEY_OBJECT_BYTES + key.length;
+        count(LockMemory.bytesOf(key));
+        return added;
+    }
+
+    /** Counts a key or a range. Beyond the limit there is a setback. */
+    private synchronized void count(long bytes) {
+        lockBytes += bytes;
+        if (lockBytes > limit.bytesMax() && setback == null) {
+            note(new Setback(Setback.Next.FAIL, limit.tooLarge()));
+        }
     }
 
     /** Cuts a range at the boundaries, and leaves out the home. The result is incomplete if there is a setback. */
@@ -266,13 +347,13 @@ public final class LockSet implements AutoCloseable {
             return;
         }
         Part part = parts.get(index);
-        calls.call(part.shard, new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, true), reply -> {
+        call(part, new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, true), reply -> {
             if (reply instanceof ShardReply.Waiting waiting) {
                 if (waiting.idleMillis() != ShardRequest.NEVER) {
                     owner.advanced(waiting.idleMillis());
                 }
                 lockInOrder(index, home, done);
-            } else if (isLocked(part, part.keys, reply)) {
+            } else if (isLocked(part, part.shown, reply)) {
                 lockInOrder(index + 1, home, done);
             } else {
                 done.accept(note(part.shard, reply));
@@ -281,7 +362,7 @@ public final class LockSet implements AutoCloseable {
     }
 
     /** Takes note of a lock for some keys. Returns false if the reply is another one. */
-    private boolean isLocked(Part part, List<byte[]> keys, ShardReply reply) {
+    private boolean isLocked(Part part, List<Shown> keys, ShardReply reply) {
         if (!(reply instanceof Locked locked)) {
             return false;
         }
@@ -289,9 +370,9 @@ public final class LockSet implements AutoCloseable {
             if (!isClosed()) {
                 part.locked = new Locked(locked.lock(), locked.descriptor(), locked.revision(), List.of());
                 for (int i = 0; i < keys.size(); i++) {
-                    shown.put(
-                            keys.get(i),
-                            Optional.ofNullable(locked.keys().get(i)).map(this::kept));
+                    Stored found = locked.keys().get(i);
+                    keys.get(i).stored = found == null ? null : kept(found);
+                    missingBytes += Math.max(0, keys.get(i).missingBytes());
                 }
                 return true;
             }
@@ -301,10 +382,10 @@ public final class LockSet implements AutoCloseable {
     }
 
     private synchronized Stored kept(Stored key) {
-        if (key.value() == null || sizeBytes > KEPT_BYTES_MAX) {
+        if (key.value() == null || keptBytes > KEPT_BYTES_MAX) {
             return RemoteKeys.withoutValue(key);
         }
-        sizeBytes += key.length();
+        keptBytes += key.length();
         return key;
     }
 
@@ -315,7 +396,7 @@ public final class LockSet implements AutoCloseable {
 
     private void renew() {
         ShardRequest renew = new ShardRequest.Renew(attempt, owner.idleMillis());
-        parts.stream().filter(part -> part.locked != null).forEach(part -> tell(part, renew));
+        parts.stream().filter(part -> part.locked != null || part.isAsked).forEach(part -> tell(part, renew));
         renewLater();
     }
 
@@ -328,12 +409,70 @@ public final class LockSet implements AutoCloseable {
     /** Returns a key as its lock has shown it, or null if it is not locked. */
     @SuppressWarnings("NullableOptional")
     synchronized @Nullable Optional<Stored> shown(byte[] key) {
-        return shown.get(key);
+        Shown known = shown.get(key);
+        return known == null ? null : Optional.ofNullable(known.stored);
+    }
+
+    /**
+     * Reads the short value of a named key, and those of the keys that were named after it in its shard. They replace
+     * the values of the last such read. Their number doubles while the keys are used in this order.
+     *
+     * @return null if the value has to be read alone
+     */
+    @Nullable
+    Stored readAhead(byte[] key) {
+        Part part = partWith(key);
+        List<Shown> wanted = part == null ? List.of() : nextAhead(part, key);
+        if (part == null || wanted.size() < 2) {
+            return null;
+        }
+        List<byte[]> keys = wanted.stream().map(each -> each.key).toList();
+        if (!(ask(part.shard, new ShardRequest.Extend(attempt, part.held().lock(), keys)) instanceof Locked reply)) {
+            return null;
+        }
+        synchronized (this) {
+            for (int i = 0; i < wanted.size(); i++) {
+                Stored found = reply.keys().get(i);
+                Stored known = wanted.get(i).stored;
+                if (found != null && known != null && found.revision() == known.revision()) {
+                    wanted.get(i).stored = found; // Otherwise the key has expired, and the lock is not valid.
+                }
+            }
+            return wanted.getFirst().missingBytes() < 0 ? wanted.getFirst().stored : null;
+        }
+    }
+
+    /** Drops the values that were read ahead in a part. Returns the keys for the next read, from this one on. */
+    private synchronized List<Shown> nextAhead(Part part, byte[] key) {
+        Shown first = shown.get(key);
+        if (first == null || first.index < 0 || first.missingBytes() < 0) {
+            return List.of();
+        }
+        part.ahead.forEach(each -> each.stored = RemoteKeys.withoutValue(Objects.requireNonNull(each.stored)));
+        part.ahead = new ArrayList<>();
+        boolean follows = first.index >= part.aheadEnd && first.index <= part.aheadEnd + AHEAD_KEYS_MAX;
+        part.aheadKeys = Math.clamp(follows ? 2L * part.aheadKeys : 0, AHEAD_KEYS_MIN, AHEAD_KEYS_MAX);
+        int end = Math.min(part.shown.size(), first.index + part.aheadKeys);
+        long bytesLeft = Math.min(ShardReply.VALUES_BYTES, AHEAD_BYTES_MAX / parts.size());
+        for (part.aheadEnd = first.index; part.aheadEnd < end && bytesLeft > 0; part.aheadEnd++) {
+            Shown next = part.shown.get(part.aheadEnd);
+            if (next.missingBytes() >= 0) {
+                bytesLeft -= next.missingBytes();
+                part.ahead.add(next);
+            }
+        }
+        return part.ahead;
     }
 
     /** Tries to lock a further key, and waits for the reply. If that fails, there is a setback. */
     void lockUnnamed(byte[] key) {
-        var _ = isNew(key);
+        Shown added = add(key);
+        if (added == null || obstacle() != null) {
+            return;
+        }
+        synchronized (this) {
+            unnamed.add(key);
+        }
         List<byte[]> keys = List.of(key);
         Part part = partWith(key);
         ShardRequest request;
@@ -357,7 +496,7 @@ public final class LockSet implements AutoCloseable {
             request = new ShardRequest.Lock(attempt, tenant, keys, List.of(), false);
         }
         ShardReply reply = ask(part.shard, request);
-        if (!isLocked(part, keys, reply)) {
+        if (!isLocked(part, List.of(added), reply)) {
             note(part.shard, reply);
         }
     }
@@ -389,14 +528,15 @@ public final class LockSet implements AutoCloseable {
         return parts.stream().map(part -> part.locked).filter(Objects::nonNull).toList();
     }
 
-    /** Returns the keys that the next attempt should name: the named ones, and those that were tried since. */
+    /** Returns the keys that the next attempt should name: the named ones of each shard, and those tried since. */
     public synchronized List<byte[]> keys() {
-        return List.copyOf(shown.keySet());
+        return Stream.concat(parts.stream().flatMap(part -> part.keys.stream()), unnamed.stream())
+                .toList();
     }
 
     /** Returns the memory of the keys and their values. */
     public synchronized long sizeBytes() {
-        return sizeBytes;
+        return keyBytes + keptBytes + Math.min(missingBytes, AHEAD_BYTES_MAX);
     }
 
     /** Returns why the attempt cannot go on, or null. What it has read since then means nothing. */
@@ -460,11 +600,22 @@ public final class LockSet implements AutoCloseable {
             if (open.getAndSet(null) == null) {
                 return;
             }
+            dropKeys();
             last = prepares
                     ? new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED)
                     : new ShardRequest.Unlock(attempt, null);
         }
         parts.forEach(part -> tell(part, last));
+    }
+
+    /** A call to a silent node keeps this set in memory, while the command makes further attempts. */
+    @GuardedBy("this")
+    private void dropKeys() {
+        shown.clear();
+        for (Part part : parts) {
+            part.shown = List.of();
+            part.ahead = List.of();
+        }
     }
 
     /** Closes the set without a message, because the locks have ended or now belong to a decision. */
@@ -495,7 +646,7 @@ public final class LockSet implements AutoCloseable {
         AtomicInteger unanswered = new AtomicInteger(all.size());
         for (int i = 0; i < all.size() && unanswered.get() > 0; i++) {
             Part part = all.get(i);
-            calls.call(part.shard, request.apply(part), reply -> {
+            call(part, request.apply(part), reply -> {
                 if (!accepts.test(part, reply)) {
                     if (unanswered.getAndSet(-1) > 0) {
                         done.accept(note(part.shard, reply));
@@ -505,6 +656,14 @@ public final class LockSet implements AutoCloseable {
                 }
             });
         }
+    }
+
+    private void call(Part part, ShardRequest request, Consumer<ShardReply> then) {
+        part.isAsked = request instanceof ShardRequest.Lock;
+        calls.call(part.shard, request, reply -> {
+            part.isAsked = false;
+            then.accept(reply);
+        });
     }
 
     private void tell(Part part, ShardRequest request) {

@@ -3,13 +3,15 @@ package dev.varve.commands.shards;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 
 /**
  * The row by which a participant promises to keep the locks of an attempt until it learns the outcome, and then to
  * write the slice: {@code docs/formats/shards.md}. Immutable.
  *
- * @param keys all keys that the attempt has locked in this shard, also those that it only reads
+ * @param keys all keys that the attempt has locked in this shard, also those that it only reads; sorted
  */
 public record PreparedRow(AttemptId attempt, List<byte[]> keys, List<KeyRange> ranges, Slice slice) {
 
@@ -17,6 +19,10 @@ public record PreparedRow(AttemptId attempt, List<byte[]> keys, List<KeyRange> r
     public static final byte KIND = 10;
 
     private static final String WHAT = "a prepared row";
+
+    public PreparedRow {
+        keys = keys.stream().sorted(Arrays::compareUnsigned).toList();
+    }
 
     public static byte[] key(AttemptId attempt) {
         return attempt.key(KIND);
@@ -56,6 +62,9 @@ public record PreparedRow(AttemptId attempt, List<byte[]> keys, List<KeyRange> r
 
     /** Returns whether the row has a key of a range. */
     public boolean overlaps(KeyRange range) {
-        return keys.stream().anyMatch(range::contains) || ranges.stream().anyMatch(range::overlaps);
+        int found = Collections.binarySearch(keys, Descriptor.start(range), Arrays::compareUnsigned);
+        int first = found < 0 ? -found - 1 : found;
+        return (first < keys.size() && range.contains(keys.get(first)))
+                || ranges.stream().anyMatch(range::overlaps);
     }
 }

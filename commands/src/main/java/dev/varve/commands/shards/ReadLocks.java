@@ -22,12 +22,14 @@ public final class ReadLocks {
 
     private final ShardCalls calls;
     private final long session;
+    private final LockMemory limit;
     private final AtomicLong attempts = new AtomicLong();
 
     /** @param session a random number, drawn when the node starts */
-    public ReadLocks(ShardCalls calls, long session) {
+    public ReadLocks(ShardCalls calls, long session, LockMemory limit) {
         this.calls = calls;
         this.session = session;
+        this.limit = limit;
     }
 
     /**
@@ -63,7 +65,7 @@ public final class ReadLocks {
         void attempt() {
             tries++;
             AttemptId id = new AttemptId(AttemptId.READ, session, attempts.incrementAndGet());
-            LockSet locks = new LockSet(calls, id, tenant, this);
+            LockSet locks = new LockSet(calls, id, tenant, limit, this);
             locks.lock(keys, ranges, setback -> {
                 if (setback == null) {
                     callback.locked(locks, null);

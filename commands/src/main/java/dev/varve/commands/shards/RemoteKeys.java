@@ -50,7 +50,11 @@ public final class RemoteKeys implements StoredKeys {
         } else if (found.value() != null) {
             return found;
         }
-        return resident ? Stored.COLD : get(key, false, key, lengthMax);
+        if (resident) {
+            return Stored.COLD;
+        }
+        Stored ahead = locks.readAhead(key);
+        return ahead != null ? ahead : get(key, false, key, lengthMax);
     }
 
     @Override
@@ -69,13 +73,13 @@ public final class RemoteKeys implements StoredKeys {
     private @Nullable Stored locked(byte[] key, boolean resident) {
         requireLocks();
         Optional<Stored> shown = locks.shown(key);
-        if (shown == null) {
+        while (shown == null) {
             if (resident) {
                 return Stored.COLD;
             }
             locks.lockUnnamed(key);
             requireLocks();
-            shown = Objects.requireNonNull(locks.shown(key));
+            shown = locks.shown(key);
         }
         if (shown.isPresent() && shown.get().isCold()) {
             throw new StoreException(

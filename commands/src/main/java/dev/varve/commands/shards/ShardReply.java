@@ -9,6 +9,12 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public sealed interface ShardReply {
 
+    /** A lock shows the values up to this length, and a page has those of rows. */
+    int SHORT_BYTES = 4 << 10;
+
+    /** A reply takes no further value or item beyond this size. */
+    int VALUES_BYTES = 256 << 10;
+
     /**
      * The lock is held, and all earlier writes of its keys and ranges are committed.
      *

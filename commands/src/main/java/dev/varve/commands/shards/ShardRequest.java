@@ -30,7 +30,10 @@ public sealed interface ShardRequest {
     record Lock(AttemptId attempt, Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, boolean waits)
             implements ShardRequest {}
 
-    /** Tries to add keys to a lock. The reply is {@code Locked}, {@code Busy} or {@code Moved}. */
+    /**
+     * Tries to add keys to a lock, which may have them already. The reply is {@code Locked}, {@code Busy} or
+     * {@code Moved}. It also has short values that are not in memory, so the message serves to read ahead.
+     */
     record Extend(AttemptId attempt, LockId lock, List<byte[]> keys) implements ShardRequest {}
 
     /**

@@ -47,15 +47,20 @@ public final class ShardCodec {
 
     private static final int SMALL_BYTES = 64;
 
+    // The fixed sizes of the messages that can have large values. A body of the right size is not copied.
+    private static final int PREPARE_BYTES = 42;
+    private static final int ENTRIES_BYTES = 6;
+    private static final int ITEM_BYTES = 31;
+
     private ShardCodec() {}
 
     // ---- Requests ----
 
     public static byte[] encode(ShardRequest request) {
-        int sliceBytes = request instanceof ShardRequest.Prepare prepare
-                ? prepare.slice().frames().length
-                : 0;
-        BodyWriter out = new BodyWriter(SMALL_BYTES + sliceBytes);
+        BodyWriter out = new BodyWriter(
+                request instanceof ShardRequest.Prepare prepare
+                        ? PREPARE_BYTES + prepare.slice().frames().length
+                        : SMALL_BYTES);
         switch (request) {
             case ShardRequest.Lock lock -> {
                 tenant(attempt(out.u8(LOCK), lock.attempt()), lock.tenant());
@@ -143,7 +148,7 @@ public final class ShardCodec {
     // ---- Replies ----
 
     public static byte[] encode(ShardReply reply) {
-        BodyWriter out = new BodyWriter(SMALL_BYTES);
+        BodyWriter out = new BodyWriter(reply instanceof ShardReply.Entries entries ? sizeOf(entries) : SMALL_BYTES);
         switch (reply) {
             case ShardReply.Locked locked -> {
                 lock(out.u8(LOCKED), locked.lock())
@@ -168,6 +173,15 @@ public final class ShardCodec {
             case ShardReply.Failed failed -> CommandCodec.failure(out.u8(FAILED), failed.failure());
         }
         return out.bytes();
+    }
+
+    private static int sizeOf(ShardReply.Entries entries) {
+        int bytes = ENTRIES_BYTES;
+        for (ShardReply.Item item : entries.items()) {
+            byte[] value = item.stored().value();
+            bytes += ITEM_BYTES + item.key().length + (value == null ? -Integer.BYTES : value.length);
+        }
+        return bytes;
     }
 
     /** Decodes the reply to a request. Throws an {@link IllegalArgumentException} if the bytes are none. */
