@@ -61,6 +61,10 @@ final class HeldLock implements Role {
     /** When the lock was last renewed; once it is prepared, when that began. */
     long sinceNanos;
 
+    /** The progress of the last read that shows its keys, or null. */
+    @Nullable
+    Progress showing;
+
     /** The callers that wait for the lock, or for its prepared row. */
     final List<Consumer<ShardReply>> callers = new ArrayList<>(1);
 

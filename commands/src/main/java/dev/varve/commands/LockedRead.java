@@ -94,7 +94,9 @@ final class LockedRead implements Operation, Role {
             }
             return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown);
         };
-        new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(write);
+        LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
+        lock.showing = read.pending.progress();
+        read.start(write);
     }
 
     private static Stored withValue(WriteView view, byte[] key, Stored found) {

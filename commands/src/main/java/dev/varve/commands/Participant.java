@@ -228,7 +228,11 @@ final class Participant {
                 var _ = lock.holder.progress().advancedBefore(lock.sinceNanos, request.idleMillis());
             }
         }
-        reply(caller, DONE);
+        Progress showing = lock == null ? null : lock.showing;
+        int idleMillis = showing == null
+                ? ShardRequest.NEVER
+                : showing.idleMillis(steps.state().nanos(), ShardRequest.NEVER);
+        reply(caller, idleMillis == ShardRequest.NEVER ? DONE : new ShardReply.Waiting(idleMillis));
     }
 
     void confirm(ShardRequest.Confirm request, Consumer<ShardReply> caller) {

@@ -65,6 +65,9 @@ final class SimulatedStore implements StateReader, StoredKeys {
     private int applied;
     private long revision;
 
+    /** The time that a read from disk takes. */
+    long diskMillis;
+
     SimulatedStore(SimulatedGroup group) {
         this.group = group;
         this.cluster = group.cluster;
@@ -136,6 +139,8 @@ final class SimulatedStore implements StateReader, StoredKeys {
     private @Nullable Stored read(@Nullable Stored found, boolean withHead, int lengthMax, boolean resident) {
         if (resident && cluster.random.nextInt(10) == 0) {
             return Stored.COLD;
+        } else if (!resident && diskMillis > 0) {
+            cluster.runFor(diskMillis);
         }
         return found == null || found.length() <= lengthMax || (withHead && found.isHead())
                 ? found

@@ -423,6 +423,25 @@ class SpanningWriteTest {
     }
 
     @Test
+    void aClientLearnsOfTheProgressOfTheLeaderThatReadsItsKeys() {
+        leader(3).store.diskMillis = 50;
+        long begin = cluster.nanos;
+        List<Long> reports = new ArrayList<>();
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void advanced(long nanos) {
+                reports.add(cluster.nanos - begin);
+            }
+        };
+
+        Answer answer = await(send(putIfAbsent("a", manyKeys("q", 400)).by(Sender.ANONYMOUS, observer)));
+
+        assertThat(answer.committed).isPositive();
+        assertThat(cluster.nanos - begin).isGreaterThan(1_000_000_000L);
+        assertThat(reports.getFirst()).isLessThan(1_000_000_000L);
+    }
+
+    @Test
     void theValuesOfManyKeysNeedFewMessages() {
         List<byte[]> keys = manyKeys("q", 3000).reversed();
         for (int from = 0; from < keys.size(); from += 100) {

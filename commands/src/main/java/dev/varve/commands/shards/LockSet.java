@@ -348,10 +348,8 @@ public final class LockSet implements AutoCloseable {
         }
         Part part = parts.get(index);
         call(part, new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, true), reply -> {
-            if (reply instanceof ShardReply.Waiting waiting) {
-                if (waiting.idleMillis() != ShardRequest.NEVER) {
-                    owner.advanced(waiting.idleMillis());
-                }
+            if (reply instanceof ShardReply.Waiting) {
+                noteProgress(reply);
                 lockInOrder(index, home, done);
             } else if (isLocked(part, part.shown, reply)) {
                 lockInOrder(index + 1, home, done);
@@ -396,8 +394,20 @@ public final class LockSet implements AutoCloseable {
 
     private void renew() {
         ShardRequest renew = new ShardRequest.Renew(attempt, owner.idleMillis());
-        parts.stream().filter(part -> part.locked != null || part.isAsked).forEach(part -> tell(part, renew));
+        for (Part part : parts) {
+            if (part.isAsked) {
+                calls.call(part.shard, renew, this::noteProgress);
+            } else if (part.locked != null) {
+                tell(part, renew);
+            }
+        }
         renewLater();
+    }
+
+    private void noteProgress(ShardReply reply) {
+        if (reply instanceof ShardReply.Waiting waiting && waiting.idleMillis() != ShardRequest.NEVER) {
+            owner.advanced(waiting.idleMillis());
+        }
     }
 
     private boolean isClosed() {

@@ -54,7 +54,8 @@ public sealed interface ShardRequest {
     record Scan(Tenant tenant, KeyRange range, boolean descending, int itemsMax) implements ShardRequest {}
 
     /**
-     * Keeps a lock that is not prepared. The reply is {@code Done}.
+     * Keeps a lock that is not prepared. The reply is {@code Done}, or {@code Waiting} with the progress of a long read
+     * of its keys.
      *
      * @param idleMillis how long ago the attempt has advanced, or {@link #NEVER}. Commands that wait for it learn that
      */
