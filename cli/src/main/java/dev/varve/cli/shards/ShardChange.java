@@ -57,6 +57,15 @@ abstract sealed class ShardChange implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    static int shardId(String text) {
+        try {
+            return Integer.parseInt(text);
+        } catch (NumberFormatException e) {
+            throw new Usage("'" + Printable.of(text) + "' is not the id of a shard. Give a number from the column SHARD"
+                    + " of 'varve shards list'.");
+        }
+    }
+
     /** Enables shards. */
     @Command(
             name = "enable",
@@ -138,7 +147,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 names = "--shard",
                 paramLabel = "ID",
                 description = "Split this shard near its middle, instead of at KEY.")
-        private @Nullable Integer shard;
+        private @Nullable String shard;
 
         Split(Console console) {
             super(console);
@@ -146,7 +155,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
 
         @Override
         public Integer call() throws IOException {
-            Integer id = shard;
+            Integer id = shard == null ? null : shardId(shard);
             if (key != null && id == null) {
                 byte[] first = keys.decode(key);
                 return run(shards -> shards.splitAt(first));
@@ -170,7 +179,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
     static final class Move extends ShardChange {
 
         @Parameters(paramLabel = "SHARD", description = "The id of the shard, as 'varve shards list' shows it.")
-        private int shard;
+        private String shard = "";
 
         @Option(names = "--from", paramLabel = "NODE", description = "The node that has the replica.")
         private @Nullable String from;
@@ -184,10 +193,11 @@ abstract sealed class ShardChange implements Callable<Integer> {
 
         @Override
         public Integer call() throws IOException {
+            int id = shardId(shard);
             if (from == null && to == null) {
                 throw new Usage("Name the nodes with --from and --to. 'varve shards list' shows them.");
             }
-            return run(shards -> shards.move(shard, from, to));
+            return run(shards -> shards.move(id, from, to));
         }
     }
 }

@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
-import org.jspecify.annotations.Nullable;
 
 /** Shards and jobs as lines for people. Keys and the texts of servers are escaped. */
 public final class ShardText {
@@ -35,7 +34,7 @@ public final class ShardText {
                 lines.add("");
                 lines.addAll(drawing(part, status.nodes()));
             }
-            lines.add("L leads, o follows, + catches up, - leaves, ! is lost, . has no replica");
+            lines.add("L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is lost, . has no replica");
         }
         List<String> notes = new ArrayList<>(problems(status));
         status.kept().forEach(prefix -> notes.add("kept together: " + key(prefix)));
@@ -68,7 +67,7 @@ public final class ShardText {
         table.numbers("REPLICAS", "FREE");
         for (Node node : nodes) {
             List<String> cells = new ArrayList<>(List.of(Printable.of(node.name())));
-            shards.forEach(shard -> cells.add(mark(shard.on(node.name()))));
+            shards.forEach(shard -> cells.add(mark(shard, node.name())));
             cells.add(node.answers() ? node.replicas() + " of " + node.replicaLimit() : "-");
             cells.add(node.answers() ? Sizes.show(node.roomBytes()) : "-");
             table.add(cells.toArray(String[]::new));
@@ -76,9 +75,13 @@ public final class ShardText {
         return table.lines();
     }
 
-    private static String mark(@Nullable Replica replica) {
+    private static String mark(Shard shard, String node) {
+        Replica replica = shard.on(node);
         if (replica == null) {
             return ".";
+        }
+        if (shard.leader() == null && (replica.serves() || replica.state().equals("behind"))) {
+            return "?";
         }
         if (replica.serves()) {
             return replica.leads() ? "L" : "o";
@@ -160,7 +163,7 @@ public final class ShardText {
             case "write" -> "writing the split";
             case "link" -> "starting the new shard";
             case "members" -> "choosing the replicas";
-            case "trim" -> "deleting the keys of the other part";
+            case "trim" -> "cleaning up";
             case "fetch" -> "copying the data";
             case "swap" -> "changing the members";
             default -> job.step();

@@ -177,7 +177,7 @@ class ShardsCommandTest {
         Shard before = shard(1, null, null, "a:leader", "b", "c", "d:fetching");
         lists.add(status(List.of(), before));
         lists.add(status(List.of(job("move", "fetch", 1, null)), before));
-        lists.add(status(List.of(job("move", "swap", 1, "shard 1 has no leader")), before));
+        lists.add(status(List.of(job("move", "swap", 1, "waiting for a leader of shard 1")), before));
         lists.add(status(List.of(job("move", "done", 1, null)), before));
         lists.add(status(List.of(), shard(1, null, null, "a:leader", "b", "c:leaving", "d")));
         lists.add(lists.stream().toList().getLast());
@@ -189,7 +189,7 @@ class ShardsCommandTest {
                 .containsSubsequence(
                         "Job 7 moves the replica of shard 1 from c to d",
                         "copying the data, 1.0 MiB of 4.0 MiB",
-                        "changing the members (shard 1 has no leader)");
+                        "changing the members (waiting for a leader of shard 1)");
         assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b d.\n");
     }
 
@@ -213,6 +213,17 @@ class ShardsCommandTest {
     }
 
     @Test
+    void anEmptyPrefixAndAKeyInPlaceOfAnIdAreRefused() {
+        assertThat(shell.run("shards", "keep", "")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("The prefix is empty");
+        assertThat(shell.run("shards", "move", "m", "--to=d")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("'m' is not the id of a shard", "varve shards list");
+        assertThat(shell.run("shards", "split", "--shard=k")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("'k' is not the id of a shard");
+        assertThat(changes).isEmpty();
+    }
+
+    @Test
     void aPrefixIsKeptWhenTheListHasIt() {
         changeStatus = 204;
         lists.add(UNSHARDED);
@@ -230,7 +241,7 @@ class ShardsCommandTest {
         lists.add(status(
                 List.of(job("move", "fetch", 1, null)),
                 shard(1, null, "g\u001b", "a:leader", "b", "c", "d:fetching"),
-                shard(12, "g\u001b", null, "a", "b:failed", "e:leaving")));
+                shard(12, "g\u001b", null, "a:behind", "b:failed", "e:leaving")));
 
         assertThat(shell.run("shards", "list")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).isEqualTo("""
@@ -239,12 +250,12 @@ class ShardsCommandTest {
                    12  2.0 KiB  none    a b      from 'g\\x1b' on
 
                 NODE  1  12  REPLICAS     FREE
-                a     L   o   2 of 64  1.0 GiB
+                a     L   ?   2 of 64  1.0 GiB
                 b     o   !   2 of 64  1.0 GiB
                 c     o   .   1 of 64  1.0 GiB
                 d     +   .   1 of 64  1.0 GiB
                 e     .   -   1 of 64  1.0 GiB
-                L leads, o follows, + catches up, - leaves, ! is lost, . has no replica
+                L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is lost, . has no replica
 
                 shard 12 has NO LEADER
                 shard 12 on b: failed

@@ -77,7 +77,7 @@ public final class VoterChange {
         RaftConfiguration now =
                 replica.leadingTerm() == 0 ? null : replica.changes().members();
         if (now == null) {
-            callback.accept(unchanged(Kind.NO_LEADER, "this node does not lead"));
+            callback.accept(waiting("a leader", ": this node does not lead"));
             return;
         }
         switch (next(now, self, new TreeSet<>(expected), new TreeSet<>(wanted))) {
@@ -97,9 +97,7 @@ public final class VoterChange {
     private StoreException handOver(List<String> heirs) {
         String best = statuses.successor(heirs);
         StoreException trouble = replica.changes().transfer(best == null ? MessageIds.node(heirs.getFirst()) : best);
-        return unchanged(
-                Kind.NO_LEADER,
-                "another node must become leader first" + (trouble == null ? "" : " (" + trouble.getMessage() + ")"));
+        return waiting("another node to become leader", trouble == null ? "" : ": " + trouble.getMessage());
     }
 
     private void change(RaftConfiguration now, Set<String> voters, Consumer<@Nullable StoreException> callback) {
@@ -112,8 +110,13 @@ public final class VoterChange {
         if (unconnected.isEmpty()) {
             replica.changes().setVoters(now.voters(), voters, () -> replica.logTime(replica.leadingTerm()), callback);
         } else {
-            callback.accept(unchanged(Kind.NO_LEADER, "the leader is not connected to " + unconnected + " yet"));
+            callback.accept(waiting("a connection to " + String.join(", ", unconnected) + " from the leader", ""));
         }
+    }
+
+    /** Returns the answer to an order that must be repeated. A job shows the words as its progress. */
+    private StoreException waiting(String awaited, String detail) {
+        return new StoreException(Kind.NO_LEADER, "waiting for " + awaited + " of shard " + transport.shard() + detail);
     }
 
     private StoreException unchanged(Kind kind, String why) {

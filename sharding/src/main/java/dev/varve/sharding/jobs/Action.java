@@ -6,7 +6,7 @@ import java.util.List;
 /** The next action of the root's leader for a shard. */
 sealed interface Action {
 
-    /** Does nothing now. The words continue "The job waits, because". */
+    /** Does nothing now. Operators see the words beside the step, so a usual wait must not read as a failure. */
     record Wait(String why) implements Action {}
 
     /** Changes the catalogue in one write. */

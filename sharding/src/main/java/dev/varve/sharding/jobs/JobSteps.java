@@ -182,7 +182,7 @@ final class JobSteps {
 
     private static String fetching(String to, NodeReport.@Nullable Replica replica) {
         String trouble = replica == null ? "" : replica.report().trouble();
-        return "node '" + to + "' " + (trouble.isEmpty() ? "has not caught up" : "reports: " + trouble);
+        return "node '" + to + "' " + (trouble.isEmpty() ? "is still catching up" : "reports: " + trouble);
     }
 
     // ---- Both ----
@@ -206,6 +206,6 @@ final class JobSteps {
     }
 
     private static Action leaderless(int shard) {
-        return new Action.Wait((shard == Descriptor.ROOT ? "the root" : "shard " + shard) + " has no leader");
+        return new Action.Wait("waiting for a leader of " + (shard == Descriptor.ROOT ? "the root" : "shard " + shard));
     }
 }

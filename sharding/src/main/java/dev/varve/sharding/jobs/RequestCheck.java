@@ -147,9 +147,17 @@ final class RequestCheck {
     private List<Catalogue.Change> move(int id, @Nullable String from, @Nullable String to) {
         Catalogue.Listed shard = listed(id);
         String source = Picture.memberOn(from, shard.voters());
+        Job running = catalogue.jobOf(id);
+        if (running != null && source == null && from != null && from.equals(running.to())) {
+            throw refusal(
+                    Kind.BLOCKED,
+                    "node '" + from + "' is the target of job " + running.number() + ", which still runs: "
+                            + running.describe(),
+                    "Wait for its end. The job is cancelled if its target is silent for a minute, or makes no"
+                            + " progress for ten");
+        }
         checkEnds(shard, from, to);
         List<Catalogue.Change> changes = new ArrayList<>();
-        Job running = catalogue.jobOf(id);
         if (running != null
                 && running.kind() == Job.Kind.REFILL
                 && running.step() == Job.Step.FETCH

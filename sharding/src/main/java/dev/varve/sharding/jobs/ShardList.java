@@ -127,10 +127,12 @@ public record ShardList(
             return new Replica(node, picture.answers(node) ? absent : State.SILENT, 0, -1, "");
         }
         ReplicaReport report = replica.report();
+        // A replica stops running before it is deleted.
+        boolean leaves = !isWanted && Picture.memberOn(node, members) == null;
         State state = switch (report.state()) {
-            case OPENING -> State.OPENING;
-            case EMPTY, FETCHING -> State.FETCHING;
-            case FAILED -> State.FAILED;
+            case OPENING -> leaves ? State.LEAVING : State.OPENING;
+            case EMPTY, FETCHING -> leaves ? State.LEAVING : State.FETCHING;
+            case FAILED -> leaves ? State.LEAVING : State.FAILED;
             case RUNNING -> {
                 if (!members.contains(replica.member())) {
                     yield isWanted && !row.voters().contains(replica.member()) ? State.JOINING : State.LEAVING;

@@ -62,7 +62,7 @@ class JobStepsTest {
         assertThat(advanceTo(Step.LINK)).as("the report of the parent is older").isEmpty();
         scene.group(parent, THREE);
         scene.replica("a", 2).leads = false;
-        assertThat(next()).isEqualTo(new Action.Wait("shard 2 has no leader"));
+        assertThat(next()).isEqualTo(new Action.Wait("waiting for a leader of shard 2"));
         assertThat(scene.catalogue.listed(2)).isNull();
         assertThat(scene.catalogue.nodes(2)).containsExactly("a", "b", "c");
 
@@ -187,6 +187,18 @@ class JobStepsTest {
         advanceTo(Step.SWAP);
         assertThat(advanceTo(Step.DONE))
                 .containsExactly(new Order.SetVoters("a", 1, THREE, List.of("a:1", "b:1", "c:9")));
+    }
+
+    @Test
+    void aReplicaOutsideItsShardIsListedAsLeavingInEveryState() {
+        for (State state : State.values()) {
+            scene.add("d:1", 1).state = state;
+            ShardList list = ShardList.of(scene.catalogue, scene.picture());
+            assertThat(list.shards().getFirst().replicas())
+                    .as("%s", state)
+                    .map(replica -> replica.node() + " " + replica.state())
+                    .containsExactly("a LEADER", "b FOLLOWER", "c FOLLOWER", "d LEAVING");
+        }
     }
 
     @Test

@@ -148,6 +148,14 @@ class RequestCheckTest {
     }
 
     @Test
+    void aMoveAwayFromTheTargetOfARunningMoveNamesThatJob() {
+        scene.request(new Wish.Move(1, "c", "d"));
+        assertRefused(new Wish.Move(1, "d", null), Kind.BLOCKED, "job 1, which still runs: move shard 1 from c to d");
+        assertRefused(new Wish.Move(1, "d", "e"), Kind.BLOCKED, "cancelled if its target is silent for a minute");
+        assertInvalid(new Wish.Move(1, "e", null), "'e' has no replica");
+    }
+
+    @Test
     void aMoveAwayFromANodeEndsItsRefill() {
         scene.on("c").remove(1);
         scene.succeed(Upkeep.next(1, scene.catalogue, scene.picture()));
