@@ -105,6 +105,9 @@ final class SimulatedShards {
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;
 
+    /** Whether the nodes run delayed tasks, such as renewals and the checks of leases. */
+    boolean hasTimers = true;
+
     /** The requests that never arrive. */
     BiPredicate<Integer, ShardRequest> dropped = (shard, request) -> false;
 
@@ -403,7 +406,9 @@ final class SimulatedShards {
 
         @Override
         public void later(Runnable task, long millis) {
-            after((double) millis, task);
+            if (hasTimers || millis == 0) {
+                after((double) millis, task);
+            }
         }
 
         @Override
