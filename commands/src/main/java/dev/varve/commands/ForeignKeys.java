@@ -8,6 +8,7 @@ import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ForeignKeys {
 
+    private static final int AWAITED_MAX = 16;
+
     /** The descriptor when the run began. A split drops the run. */
     final Descriptor home;
 
@@ -25,6 +28,9 @@ final class ForeignKeys {
     private final PriorState prior;
     private final @Nullable LockSet locks;
     private final @Nullable RemoteKeys remote;
+
+    /** The first ranges of the home whose prepared rows the run has waited for. Null until it scans. */
+    private @Nullable List<KeyRange> awaited;
 
     ForeignKeys(ShardLeader leader, PriorState prior, @Nullable LockSet locks) {
         this.home = leader.descriptor();
@@ -45,15 +51,19 @@ final class ForeignKeys {
 
     /** Returns the foreign keys, or stops the run. */
     StoredKeys keys() {
+        return remote();
+    }
+
+    private RemoteKeys remote() {
         if (remote == null) {
             throw prior.stop(RunBudget.Wait.SHARD);
         }
         return remote;
     }
 
-    /** Returns the memory of the keys that are locked. */
+    /** Returns the memory of the keys that are locked, and of the pages that scans keep. */
     long sizeBytes() {
-        return locks == null ? 0 : locks.sizeBytes();
+        return locks == null || remote == null ? 0 : locks.sizeBytes() + remote.scannedBytes();
     }
 
     /** Cuts a range into its parts below, in and above the home. */
@@ -68,14 +78,20 @@ final class ForeignKeys {
                 .toList();
     }
 
-    /** Walks one of these parts without a lock, when the rows that are prepared by now are finished. */
+    /** Walks one of these parts without a lock, when the rows that were prepared at its first scan are finished. */
     StoredCursor scan(KeyRange part, StoredKeys own) {
         if (!home.has(part)) {
-            return keys().keys(part, Order.ASCENDING, false);
+            return remote().scan(part, () -> prior.hold(prior.readBytes));
         }
-        StoreException failure = leader.awaitPrepared(part, prior);
-        if (failure != null) {
-            throw prior.abort(failure);
+        List<KeyRange> known = awaited == null ? new ArrayList<>() : awaited;
+        awaited = known;
+        if (!known.contains(part)) {
+            StoreException failure = leader.awaitPrepared(part, prior);
+            if (failure != null) {
+                throw prior.abort(failure);
+            } else if (known.size() < AWAITED_MAX) {
+                known.add(part);
+            }
         }
         return own.keys(part, Order.ASCENDING, false);
     }

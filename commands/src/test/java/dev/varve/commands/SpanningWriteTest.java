@@ -29,6 +29,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -467,6 +468,111 @@ class SpanningWriteTest {
         }
         locks.close();
         assertThat(locks.keys()).as("the next attempt keeps the order").isEqualTo(keys);
+    }
+
+    /** Returns the scans that are sent from now on. */
+    private List<ShardRequest> scans() {
+        List<ShardRequest> sent = new ArrayList<>();
+        cluster.dropped = (shard, request) -> request instanceof ShardRequest.Scan && !sent.add(request);
+        return sent;
+    }
+
+    private static List<String> scan(KeyView view, KeyRange range, int keysMax) {
+        List<String> found = new ArrayList<>();
+        view.scanKeys(range, (key, type) -> found.add(new String(key, UTF_8)) && found.size() < keysMax);
+        return found;
+    }
+
+    /** Stores keys in the last shard, and returns them in their order. */
+    private List<String> plant(int count, int padding) {
+        List<String> keys = IntStream.range(0, count)
+                .mapToObj(i -> "q%05d".formatted(i) + "x".repeat(padding))
+                .toList();
+        for (int from = 0; from < count; from += 10) {
+            Write batch = new Write();
+            keys.subList(from, from + 10).forEach(key -> batch.put(bytes(key), bytes("1")));
+            assertThat(write(batch).failure).isNull();
+        }
+        return keys;
+    }
+
+    @Test
+    void scansThatRepeatAskEachShardOnceAndSeeTheirOwnWrites() {
+        write(puts("b", "i", "j", "q"));
+        List<ShardRequest> sent = scans();
+        List<List<String>> found = new ArrayList<>();
+
+        Answer answer = run("a", view -> {
+            found.clear();
+            for (int i = 0; i < 2000; i++) {
+                found.add(scan(view, KeyRange.all(), 10));
+            }
+            view.delete(bytes("i"));
+            view.put(bytes("r"), bytes("1"), 0);
+            found.add(scan(view, KeyRange.all(), 10));
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(sent.size()).isEqualTo(2);
+        assertThat(found.subList(0, 2000)).containsOnly(List.of("b", "i", "j", "q"));
+        assertThat(found.getLast()).containsExactly("b", "j", "q", "r");
+    }
+
+    @Test
+    void scansOfOverlappingRangesFindExactlyTheirKeys() {
+        List<String> keys = plant(300, 0);
+        for (int seed = 0; seed < 20; seed++) {
+            int[] numbers = new Random(seed).ints(150, 0, keys.size()).toArray();
+            List<List<String>> found = new ArrayList<>();
+            List<List<String>> expected = new ArrayList<>();
+
+            Answer answer = run("a", view -> {
+                for (int i = 0; i < numbers.length; i += 3) {
+                    int from = Math.min(numbers[i], numbers[i + 1]);
+                    int to = Math.max(numbers[i], numbers[i + 1]);
+                    int keysMax = 1 + numbers[i + 2] / 5;
+                    found.add(scan(view, new KeyRange(bytes(keys.get(from)), bytes(keys.get(to))), keysMax));
+                    expected.add(keys.subList(from, Math.min(to, from + keysMax)));
+                }
+            });
+
+            assertThat(answer.failure).isNull();
+            assertThat(found).isEqualTo(expected);
+        }
+    }
+
+    @Test
+    void scansInSmallStepsPassMoreKeysThanARunKeepsWithFewMessages() {
+        List<String> keys = plant(1500, 2000);
+        List<ShardRequest> sent = scans();
+        List<String> found = new ArrayList<>();
+
+        Answer answer = run("a", view -> {
+            found.clear();
+            for (List<String> step = scan(view, KeyRange.all(), 1); !step.isEmpty(); ) {
+                found.addAll(step);
+                step = scan(view, KeyRange.all().after(bytes(step.getLast())), 1);
+            }
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(found.equals(keys)).isTrue();
+        assertThat(sent.size()).isLessThan(200);
+    }
+
+    @Test
+    void scansOfTooManyDistinctRangesAreRefused() {
+        List<ShardRequest> sent = scans();
+
+        Answer answer = run("a", view -> {
+            for (int i = 0; i < 2000; i++) {
+                scan(view, KeyRange.prefix(bytes("q%05d".formatted(i))), 1);
+            }
+        });
+
+        assertThat(sent.size()).isEqualTo(1000);
+        assertThat(failure(answer).kind()).isEqualTo(StoreException.Kind.TOO_LARGE);
+        assertThat(failure(answer)).hasMessageContaining("at most 1000");
     }
 
     @Test

@@ -70,6 +70,15 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
         return remote.keys(range, order, readAhead);
     }
 
+    /** See {@link RemoteKeys#scan}. */
+    StoredCursor scan(KeyRange range, Runnable reserve) {
+        return remote.scan(range, reserve);
+    }
+
+    long scannedBytes() {
+        return remote.scannedBytes();
+    }
+
     @Override
     public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
         return resident && !sources.containsKey(RowKeys.key(rowKey))

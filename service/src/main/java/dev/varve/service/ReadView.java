@@ -170,7 +170,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
     long bytes() {
-        return Math.max(valueBytes, heldBytes);
+        return Math.max(valueBytes, heldBytes) + (locked == null ? 0 : locked.scannedBytes());
     }
 
     @Override
@@ -348,7 +348,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         ScanLimit limit = scans == null ? new ScanLimit() : scans;
         scans = limit;
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
-            try (StoredCursor cursor = keys.keys(readable, Order.ASCENDING, false)) {
+            try (StoredCursor cursor = locked == null
+                    ? keys.keys(readable, Order.ASCENDING, false)
+                    : locked.scan(readable, this::requireMemory)) {
                 if (locked == null
                         && reading.checksKeys()
                         && (!reading.descriptor().has(readable) || reading.meetsPrepared(readable))) {

@@ -48,6 +48,11 @@ final class RemoteCursor implements StoredCursor {
         this.values = values;
     }
 
+    /** Returns the size of the page that follows a full one. */
+    static int grown(int items) {
+        return Math.min(ITEMS_MAX, GROWTH * items);
+    }
+
     @Override
     public boolean next() {
         while (!hasBuffered()) {
@@ -59,7 +64,7 @@ final class RemoteCursor implements StoredCursor {
                 KeyRange rest =
                         descending ? piece.range().before(last) : piece.range().after(last);
                 unread.addFirst(new Piece(piece.shard(), rest));
-                itemsMax = Math.min(ITEMS_MAX, GROWTH * itemsMax);
+                itemsMax = grown(itemsMax);
             }
             page = read.items().iterator();
         }

@@ -26,6 +26,7 @@ public final class RemoteKeys implements StoredKeys {
 
     private final LockSet locks;
     private final Consumer<Setback> stop;
+    private @Nullable ScannedPages scanned;
 
     /** Creates keys whose reads fail once the locks have a {@link LockSet#setback}. */
     public RemoteKeys(LockSet locks) {
@@ -126,10 +127,33 @@ public final class RemoteKeys implements StoredKeys {
     @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
         boolean descending = order == Order.DESCENDING;
+        return keys(range, descending, pagesOfKeys(descending));
+    }
+
+    /**
+     * Walks keys in ascending order, and uses the pages of earlier such walks again.
+     *
+     * @param reserve is called when {@link #scannedBytes} may have grown, and may stop the run
+     */
+    public StoredCursor scan(KeyRange range, Runnable reserve) {
+        ScannedPages pages = scanned == null ? new ScannedPages(pagesOfKeys(false)) : scanned;
+        scanned = pages;
+        return keys(range, false, (piece, itemsMax) -> pages.read(piece, itemsMax, reserve));
+    }
+
+    /** Returns the memory of the pages that {@link #scan} keeps. */
+    public long scannedBytes() {
+        return scanned == null ? 0 : scanned.sizeBytes();
+    }
+
+    private RemoteCursor.Pages pagesOfKeys(boolean descending) {
+        return (piece, itemsMax) ->
+                ask(piece.shard(), new ShardRequest.Scan(locks.tenant, piece.range(), descending, itemsMax));
+    }
+
+    private StoredCursor keys(KeyRange range, boolean descending, RemoteCursor.Pages pages) {
         List<LockSet.Piece> pieces = locks.pieces(range);
         requireLocks();
-        RemoteCursor.Pages pages = (piece, itemsMax) ->
-                ask(piece.shard(), new ShardRequest.Scan(locks.tenant, piece.range(), descending, itemsMax));
         return new RemoteCursor(pieces, descending, pages, key -> key(key, Integer.MAX_VALUE, false));
     }
 
