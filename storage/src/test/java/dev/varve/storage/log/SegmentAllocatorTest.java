@@ -121,6 +121,7 @@ class SegmentAllocatorTest {
         allocator.stop();
         assertThat(calls)
                 .startsWith(
+                        "usableBytes", // At the start.
                         "usableBytes",
                         "create",
                         "preallocate",
