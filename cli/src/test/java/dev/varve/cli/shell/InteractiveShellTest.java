@@ -124,6 +124,7 @@ class InteractiveShellTest {
         open();
         type("watch\r");
         waitFor("{\"put\":{\"key\":\"a\"");
+        waitFor("{\"revision\":\"7-1\"}\n"); // The last line, which must not follow the ^C.
         type(CTRL_C);
         waitFor("^C\n127.0.0.1");
         assertThat(commandReads.availablePermits()).isZero();
