@@ -112,6 +112,10 @@ final class CommandRun {
         machine = SimulatedEnvironment.create(seed);
         store = open();
         changes = store.changes(0);
+        // A new store gets its level with the first write. One that is reopened before that raises its level later, by
+        // a write of its own, which the model cannot predict.
+        store.write(new WriteBatch().delete(LAST), Durability.LEADER);
+        acknowledged(model.begin(), Durability.LEADER);
     }
 
     void run(int number) {
