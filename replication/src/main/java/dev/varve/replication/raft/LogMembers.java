@@ -3,7 +3,8 @@ package dev.varve.replication.raft;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.storage.format.RaftConfiguration;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -16,8 +17,7 @@ public final class LogMembers {
     private final Consumer<RaftConfiguration> listener;
 
     /** The configurations by index. One is removed once a newer one is in effect at the start of the log. */
-    @GuardedBy("this")
-    private final TreeMap<Long, RaftConfiguration> configurations = new TreeMap<>();
+    private final NavigableMap<Long, RaftConfiguration> configurations = new ConcurrentSkipListMap<>();
 
     @GuardedBy("this")
     private @Nullable RaftConfiguration reported;
@@ -45,6 +45,11 @@ public final class LogMembers {
         if (last != null) {
             configurations.headMap(last, false).clear();
         }
+    }
+
+    /** Returns whether a configuration has this index. Takes no lock, since the caller may hold those of JRaft. */
+    boolean hasEntry(long index) {
+        return configurations.containsKey(index);
     }
 
     /** Returns whether a node is a member, voting or not, after the entry with this index. */

@@ -161,11 +161,15 @@ public final class VarveLogStorage implements LogStorage {
 
     @Override
     public @Nullable LogEntry getEntry(long index) {
-        RecentEntries.Recent known = recent.get(index);
-        if (known == null || index < log.firstIndex()) {
-            return stored(index);
+        if (index < log.firstIndex()) {
+            return null;
         }
-        return known.entry() != null ? known.entry() : new LazyEntry(index, known.term(), () -> stored(index));
+        RecentEntries.Recent known = recent.get(index);
+        if (known != null && known.entry() != null) {
+            return known.entry();
+        }
+        long term = known != null ? known.term() : durableTerm(index);
+        return term == 0 || members.hasEntry(index) ? stored(index) : new LazyEntry(index, term, () -> stored(index));
     }
 
     private @Nullable LogEntry stored(long index) {

@@ -129,6 +129,29 @@ class VarveLogStorageTest {
     }
 
     @Test
+    void theTermOfAnEntryThatHasLeftTheCacheIsKnownWithoutReadingIt() throws IOException {
+        open.close();
+        files.recentBytes = 3_000;
+        open = files.open();
+        LogEntry first = LogModel.data(1, 4, "a", new byte[2_000]);
+        append(List.of(first, LogModel.data(2, 5, "b", new byte[2_000])));
+        files.reads.set(0);
+
+        LogEntry found = Objects.requireNonNull(open.storage().getEntry(1));
+
+        assertThat(found.getId()).isEqualTo(first.getId());
+        assertThat(files.reads).hasValue(0);
+        assertThat(found.getData()).isEqualTo(first.getData());
+
+        open.close();
+        open = files.open();
+        files.reads.set(0);
+        assertThat(Objects.requireNonNull(open.storage().getEntry(2)).getId().getTerm())
+                .isEqualTo(5);
+        assertThat(files.reads).hasValue(0);
+    }
+
+    @Test
     void configurationsAreKnownAfterReopening() throws IOException {
         append(List.of(LogModel.configuration(1, 1, false)));
         append(List.of(LogModel.data(2, 1, "a", new byte[1]), LogModel.configuration(3, 2, true)));
