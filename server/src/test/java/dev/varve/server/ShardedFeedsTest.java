@@ -527,10 +527,12 @@ class ShardedFeedsTest {
         assertThat(revision(HIGH)).isLessThan(revision(LOW) + 1_800_000_000L);
 
         call(redis("a"), "SET k/y lost");
-        Objects.requireNonNull(cluster.host(cluster.leader(HIGH)).replica(HIGH))
-                .store()
-                .state()
-                .flush();
+        long lost = revision(HIGH);
+        for (String node : cluster.nodesOf(HIGH)) { // Each may become the leader, which sends its own checkpoint.
+            var store = Objects.requireNonNull(cluster.host(node).replica(HIGH)).store();
+            ShardedCluster.until(node + " has the write", () -> store.revision() >= lost);
+            store.state().flush();
+        }
         for (String node : List.copyOf(cluster.nodesOf(HIGH))) {
             cluster.move(HIGH, node, cluster.without(HIGH));
         }
