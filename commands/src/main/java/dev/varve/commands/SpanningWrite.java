@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class SpanningWrite implements Role {
 
+    /** A step over so many keys is work that counts as {@link Progress}. */
+    private static final int MANY_KEYS = 1000;
+
     private enum State {
         /** The attempt takes its locks. */
         LOCKING,
@@ -68,6 +71,10 @@ final class SpanningWrite implements Role {
         final Descriptor home = leader.descriptor();
         final LockSet locks = new LockSet(leader.calls, id, pending.tenant(), limit, this);
         final Progress progress = pending.progress();
+
+        /** Later attempts report no steps, since a command that is only repeated must reach its deadline. */
+        final boolean reportsSteps;
+
         State state = State.LOCKING;
 
         /** Continues the locking when the command is first in its home again. */
@@ -81,6 +88,10 @@ final class SpanningWrite implements Role {
         @Nullable
         Run run;
 
+        Attempt(int keys) {
+            reportsSteps = attempts == 1 && keys >= MANY_KEYS;
+        }
+
         /** Takes a step under the sequencer's lock, unless this attempt has ended. */
         void step(Runnable step) {
             steps.locked(() -> {
@@ -92,7 +103,18 @@ final class SpanningWrite implements Role {
 
         /** Returns the callback for a step of the lock set. */
         Consumer<@Nullable Setback> then(Runnable next) {
-            return failed -> step(failed == null ? next : () -> repeat(failed));
+            return failed -> {
+                if (failed == null) {
+                    noteStep();
+                }
+                step(failed == null ? next : () -> repeat(failed));
+            };
+        }
+
+        void noteStep() {
+            if (reportsSteps) {
+                advanced(0);
+            }
         }
 
         Run run() {
@@ -171,12 +193,16 @@ final class SpanningWrite implements Role {
             return;
         }
         steps.waiting().enqueue(pending);
-        Attempt next = new Attempt();
+        Attempt next = new Attempt(keys.size());
         attempt = next;
-        steps.later(() -> next.locks.lock(keys, ranges, next.then(() -> {
-            next.state = State.LOCKED;
-            steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
-        })));
+        steps.later(() -> {
+            next.noteStep();
+            next.locks.lock(keys, ranges, next.then(() -> {
+                next.state = State.LOCKED;
+                steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
+            }));
+            next.noteStep();
+        });
     }
 
     /** Takes the memory for the keys. Returns false if the command waits for it, or was refused. */

@@ -443,6 +443,26 @@ class SpanningWriteTest {
     }
 
     @Test
+    void eachStepOverManyKeysIsProgress() {
+        cluster.replyMillis = _ -> 1500;
+        long begin = cluster.nanos;
+        List<Long> seconds = new ArrayList<>();
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void advanced(long nanos) {
+                seconds.add((nanos - begin) / 1_000_000_000L);
+            }
+        };
+        Write write = puts("a");
+        manyKeys("q", 1000).forEach(write::delete);
+
+        assertThat(await(send(write.observedBy(observer).command(Sender.ANONYMOUS))).committed)
+                .isPositive();
+
+        assertThat(seconds).as("keys sent, locked and prepared").contains(0L, 1L, 3L);
+    }
+
+    @Test
     void theValuesOfManyKeysNeedFewMessages() {
         List<byte[]> keys = manyKeys("q", 3000).reversed();
         for (int from = 0; from < keys.size(); from += 100) {
