@@ -9,6 +9,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
@@ -44,6 +45,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -498,6 +500,38 @@ class ShardedReadsTest {
         for (String node : cluster.nodes()) {
             assertThat(redis(node, "GET", "b")).isEqualTo("$8 prepared");
         }
+    }
+
+    @Test
+    void aReadThatHasWaitedAnswersWithARevisionThatHasItsKey() {
+        int shard = cluster.shardOf("b");
+        String node = cluster.leader(shard);
+        PreparedKeys prepared = Objects.requireNonNull(cluster.host(node).replica(shard))
+                .shardView()
+                .prepared();
+        AttemptId holdsSettledRevisionBack = prepare("c");
+        try {
+            AttemptId attempt = prepare("b");
+            CompletableFuture<Answer> waiting = async(() -> get(node, "/v1/key?key=b"));
+            ShardedCluster.until("the read waits", () -> {
+                synchronized (prepared) {
+                    return !((Set<?>) read(prepared, "waiters")).isEmpty();
+                }
+            });
+            call("b", new ShardRequest.Finish(attempt, 1));
+
+            for (Answer answer : List.of(waiting.join(), get(node, "/v1/key?key=b&consistency=stale"))) {
+                assertThat(answer.text()).isEqualTo("prepared");
+                assertThat(revisionOf(answer, "varve-revision")).isGreaterThanOrEqualTo(revisionOf(answer, "etag"));
+            }
+        } finally {
+            call("c", new ShardRequest.Finish(holdsSettledRevisionBack, ShardRequest.Finish.ABORTED));
+        }
+    }
+
+    private static long revisionOf(Answer answer, String header) {
+        String token = Objects.requireNonNull(answer.header(header)).replace("\"", "");
+        return Objects.requireNonNull(RevisionToken.parse(token)).revision();
     }
 
     /** Prepares a put. The home never reports the outcome, since it has not reached the term of the attempt. */

@@ -39,7 +39,7 @@ final class ItemsRead {
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
     private Runnable read(long memoryBytes) {
-        long marked = reading.mark();
+        reading.mark();
         try (Snapshot snapshot = reading.snapshot()) {
             reading.caller.current().require(Permission.READ, key);
             StoredKeys keys = StoredKeys.of(snapshot);
@@ -77,7 +77,7 @@ final class ItemsRead {
                     ValueRead.expiresInMillis(reading.replica, stored.deadlineMicros()),
                     items,
                     members.hasNext() ? members.position() : null);
-            long revision = reading.passesPrepared() ? marked : snapshot.revision();
+            long revision = reading.isInShard() ? reading.revision(key, stored.revision()) : snapshot.revision();
             return () -> reader.items(page, revision, reading.lag);
         }
     }

@@ -101,7 +101,7 @@ final class OperationsRead {
 
     /** Returns null if the operations have to wait for something. */
     private @Nullable List<Result> fromMemory(List<byte[]> keys) {
-        var _ = reading.mark();
+        reading.mark();
         try (MomentKeys moment = isOneKey() ? null : reading.store.reader().moment()) {
             if (moment != null && keys.size() > 1) {
                 moment.expect(keys);
@@ -177,7 +177,7 @@ final class OperationsRead {
         if (locks != null) {
             return read(ReadView.locked(reading, locks.keys(), this::fits));
         }
-        var _ = reading.mark();
+        reading.mark();
         try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {
             return read(ReadView.waiting(reading, snapshot, this::fits));
         }

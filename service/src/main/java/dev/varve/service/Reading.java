@@ -63,6 +63,9 @@ final class Reading implements ReadRequest {
     /** The revision that was visible at the last {@link #mark}. */
     private long marked;
 
+    /** A revision up to which all writes of a key are visible, also if a prepared row has the key. */
+    private long settled;
+
     /** The key whose prepared rows the read has waited for, or null. */
     private byte @Nullable [] awaitedKey;
 
@@ -273,24 +276,21 @@ final class Reading implements ReadRequest {
         return store.state().settledRevision();
     }
 
-    /**
-     * Notes the state before a read.
-     *
-     * @return the revision for the answer. A read that may pass a prepared row has all writes up to the settled one
-     */
-    long mark() {
-        if (shard == null) {
-            marked = store.revision();
-            return marked;
+    /** Notes the state before a read. */
+    void mark() {
+        if (shard != null) {
+            settled = Math.max(settled, settledRevision());
         }
-        long settled = settledRevision();
         marked = store.revision();
-        return passesPrepared() ? settled : marked;
     }
 
-    /** Returns whether the read may show a key although a prepared row has it. */
-    boolean passesPrepared() {
-        return shard != null && (awaitedKey != null || isStale());
+    /**
+     * Returns the revision for the answer, once the only key of a read {@linkplain #holds holds}. The read has seen all
+     * writes of the key up to that revision. A prepared row that it has passed commits above the key's own revision.
+     */
+    long revision(byte[] key, long keyRevision) {
+        boolean passedPrepared = shard != null && (isStale() || meetsPrepared(key));
+        return Math.max(keyRevision, passedPrepared ? settled : marked);
     }
 
     /** Ends the read if the shard does not have a key. The {@link RoutedRead} then finds the shard that has it. */
@@ -372,12 +372,13 @@ final class Reading implements ReadRequest {
     void afterPrepared(byte[] key, Runnable then) {
         requireTime();
         awaitedKey = key;
+        settled = store.revision(); // A row that the read does not wait for is prepared later.
         afterPrepared(List.of(KeyRange.closed(key, key)), then);
     }
 
     /** Goes on once the rows are finished that are prepared by now, and have a key of some ranges. */
     void afterPrepared(List<KeyRange> ranges, Runnable then) {
-        var _ = mark();
+        mark();
         List<KeyRange> awaited = ranges.stream().filter(this::meetsPrepared).toList();
         if (awaited.isEmpty()) {
             then.run();

@@ -61,7 +61,7 @@ final class SnapshotPart extends ShardPart<ShardSnapshot> {
 
     private void open(Reading reading, Runnable hold) {
         long settled = reading.settledRevision();
-        var _ = reading.mark();
+        reading.mark();
         Snapshot snapshot = reading.snapshot();
         try {
             reading.requireOwn(hull());

@@ -47,10 +47,10 @@ final class ValueRead {
     /** Answers at once if the value is in memory, or gets what is missing and reads again. */
     void begin() {
         requireRight();
-        long revision = reading.mark(); // Before the lookup, which then sees at least this revision.
+        reading.mark();
         Stored indexed = known > 0 || lengthOnly ? indexed(true) : null;
         if (indexed != null && suffices(indexed)) {
-            tellIndexed(indexed, revision);
+            tellIndexed(indexed);
             return;
         }
         Lookup lookup;
@@ -65,7 +65,7 @@ final class ValueRead {
             return;
         }
         if (lookup.state() != Lookup.State.COLD) {
-            tell(lookup, revision);
+            tell(lookup);
         } else if (!reading.triesAgain(this::begin)) {
             readInPool();
         }
@@ -99,41 +99,41 @@ final class ValueRead {
         return false;
     }
 
-    private void tellIndexed(Stored indexed, long revision) {
+    private void tellIndexed(Stored indexed) {
         if (!holds(false)) {
             return;
         } else if (!isKnown(indexed)) {
-            tellLength(indexed.length(), new KeyVersion(indexed.revision(), indexed.deadlineMicros()), revision);
+            tellLength(indexed.length(), new KeyVersion(indexed.revision(), indexed.deadlineMicros()));
         } else if (isLive(known, indexed.deadlineMicros())) {
             reader.unchanged(known, expiresInMillis(reading.replica, indexed.deadlineMicros()));
         }
     }
 
-    private void tellLength(int length, KeyVersion version, long revision) {
+    private void tellLength(int length, KeyVersion version) {
         if (isLive(version.revision(), version.deadlineMicros())) {
             reader.length(
                     length,
                     version.revision(),
                     expiresInMillis(reading.replica, version.deadlineMicros()),
-                    revision,
+                    reading.revision(key, version.revision()),
                     reading.lag);
         }
     }
 
-    private void tell(Lookup lookup, long revision) {
+    private void tell(Lookup lookup) {
         Entry entry = lookup.entry();
         if (!holds(false)) {
             return;
         } else if (entry == null) {
             reader.absent();
         } else if (lengthOnly) {
-            tellLength(entry.value().length, new KeyVersion(entry.revision(), lookup.deadlineMicros()), revision);
+            tellLength(entry.value().length, new KeyVersion(entry.revision(), lookup.deadlineMicros()));
         } else if (isLive(entry.revision(), lookup.deadlineMicros()) && hasMemory(entry.value().length)) {
             reader.value(
                     entry.value(),
                     entry.revision(),
                     expiresInMillis(reading.replica, lookup.deadlineMicros()),
-                    revision,
+                    reading.revision(key, entry.revision()),
                     reading.lag);
         }
     }
@@ -147,7 +147,7 @@ final class ValueRead {
                 deadlineMicros,
                 () -> reading.pool.run(reading.caller.tenant(), reading, () -> {
                     reading.requireTime();
-                    var _ = reading.mark();
+                    reading.mark();
                     live = reading.replica.overdue().revision(store, key, reading.terms.consistency());
                     return () -> Reading.guarded(reading, live == 0 ? this::tellExpired : this::begin);
                 }));
@@ -184,11 +184,11 @@ final class ValueRead {
 
     /** Reads on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
-        long revision = reading.mark();
+        reading.mark();
         Stored indexed = indexed(false);
         if (indexed != null && suffices(indexed)) {
             requireRight();
-            return () -> Reading.guarded(reading, () -> tellIndexed(indexed, revision));
+            return () -> Reading.guarded(reading, () -> tellIndexed(indexed));
         }
         if (indexed != null && reader.memoryFor(indexed.length()) > reservedBytes) {
             return () -> hasMemory(indexed.length());
@@ -203,7 +203,7 @@ final class ValueRead {
             return refuseCollection();
         }
         requireRight();
-        Runnable tell = () -> tell(found, revision);
+        Runnable tell = () -> tell(found);
         // The other replica may have trimmed the key. Then this one learns of the split.
         boolean mayBeTrimmed = isFromElsewhere && found.entry() == null && reading.isInShard();
         return () -> Reading.guarded(reading, mayBeTrimmed ? () -> reading.afterRound(tell) : tell);

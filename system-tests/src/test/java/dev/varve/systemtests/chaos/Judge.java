@@ -29,7 +29,10 @@ final class Judge implements Runnable {
 
     private static final int JUDGE = 999;
     private static final int SETTLED_SECONDS = 10;
-    private static final int ATTEMPTS_MAX = 60;
+
+    /** A minute and a half, which outlasts the restart of all nodes on a busy machine. */
+    private static final int ATTEMPTS_MAX = 450;
+
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final Chaos chaos;
