@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param doneBytes how much of the replica was copied
  * @param totalBytes how much is to be copied; 0 while nothing is
  * @param note what it waits for, or why it was cancelled; otherwise null
+ * @param rule the rule of the balancer that has begun it, such as {@code spread}; otherwise null
  */
 public record ShardJob(
         long number,
@@ -34,10 +35,29 @@ public record ShardJob(
         @Nullable Instant ended,
         long doneBytes,
         long totalBytes,
-        @Nullable String note) {
+        @Nullable String note,
+        @Nullable String rule) {
 
     public static final String DONE = "done";
     public static final String CANCELLED = "cancelled";
+
+    /** Creates a job that the balancer has not begun. */
+    public ShardJob(
+            long number,
+            String kind,
+            String step,
+            int shard,
+            @Nullable Integer child,
+            @Nullable ShownKey key,
+            @Nullable String from,
+            @Nullable String to,
+            Instant started,
+            @Nullable Instant ended,
+            long doneBytes,
+            long totalBytes,
+            @Nullable String note) {
+        this(number, kind, step, shard, child, key, from, to, started, ended, doneBytes, totalBytes, note, null);
+    }
 
     public boolean isRunning() {
         return !step.equals(DONE) && !step.equals(CANCELLED);
@@ -47,7 +67,7 @@ public record ShardJob(
     ShardJob shownIf(Predicate<byte[]> readable) {
         ShownKey shown = key == null ? null : key.shownIf(readable);
         return new ShardJob(
-                number, kind, step, shard, child, shown, from, to, started, ended, doneBytes, totalBytes, note);
+                number, kind, step, shard, child, shown, from, to, started, ended, doneBytes, totalBytes, note, rule);
     }
 
     void write(JsonWriter json) {
@@ -64,6 +84,7 @@ public record ShardJob(
         json.number("doneBytes", doneBytes);
         json.number("totalBytes", totalBytes);
         json.text("note", note);
+        json.text("rule", rule);
     }
 
     static ShardJob read(JsonFields json) {
@@ -80,7 +101,8 @@ public record ShardJob(
                 json.optionalTime("ended"),
                 json.number("doneBytes"),
                 json.number("totalBytes"),
-                json.optionalText("note"));
+                json.optionalText("note"),
+                json.optionalText("rule"));
     }
 
     public String toJson() {

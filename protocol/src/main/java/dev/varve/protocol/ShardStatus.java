@@ -12,15 +12,26 @@ import org.jspecify.annotations.Nullable;
  * @param shards in the order of their keys
  * @param kept the prefixes inside which no shard is split
  * @param jobs the running jobs, and the last ones that have ended, by their numbers
+ * @param balancer null without shards
  */
 public record ShardStatus(
-        int replicas, List<Shard> shards, List<ShownKey> kept, List<ShardJob> jobs, List<Node> nodes) {
+        int replicas,
+        List<Shard> shards,
+        List<ShownKey> kept,
+        List<ShardJob> jobs,
+        List<Node> nodes,
+        @Nullable Balancer balancer) {
 
     public ShardStatus {
         shards = List.copyOf(shards);
         kept = List.copyOf(kept);
         jobs = List.copyOf(jobs);
         nodes = List.copyOf(nodes);
+    }
+
+    /** Creates a status without a balancer. */
+    public ShardStatus(int replicas, List<Shard> shards, List<ShownKey> kept, List<ShardJob> jobs, List<Node> nodes) {
+        this(replicas, shards, kept, jobs, nodes, null);
     }
 
     /**
@@ -146,8 +157,28 @@ public record ShardStatus(
      * @param replicas how many replicas of shards it has
      * @param replicaLimit how many its memory allows
      * @param roomBytes the free space of its disk that no replica reserves
+     * @param diskBytes the size of its disk
+     * @param zone null if it has none, or has never answered
+     * @param draining true if the balancer moves everything away from it
+     * @param votes true if it is a voter of the root
+     * @param silentSeconds for how long the root's leader has had no answer from it
      */
-    public record Node(String name, boolean answers, int replicas, int replicaLimit, long roomBytes) {
+    public record Node(
+            String name,
+            boolean answers,
+            int replicas,
+            int replicaLimit,
+            long roomBytes,
+            long diskBytes,
+            @Nullable String zone,
+            boolean draining,
+            boolean votes,
+            long silentSeconds) {
+
+        /** Creates a voter without a zone, whose disk has an unknown size. */
+        public Node(String name, boolean answers, int replicas, int replicaLimit, long roomBytes) {
+            this(name, answers, replicas, replicaLimit, roomBytes, 0, null, false, true, 0);
+        }
 
         private void write(JsonWriter json) {
             json.text("id", name);
@@ -155,6 +186,11 @@ public record ShardStatus(
             json.number("replicas", replicas);
             json.number("replicaLimit", replicaLimit);
             json.number("roomBytes", roomBytes);
+            json.number("diskBytes", diskBytes);
+            json.text("zone", zone);
+            json.flag("draining", draining);
+            json.flag("votes", votes);
+            json.number("silentSeconds", silentSeconds);
         }
 
         private static Node read(JsonFields json) {
@@ -163,8 +199,118 @@ public record ShardStatus(
                     json.flag("answers"),
                     (int) json.number("replicas"),
                     (int) json.number("replicaLimit"),
-                    json.number("roomBytes"));
+                    json.number("roomBytes"),
+                    json.number("diskBytes"),
+                    json.optionalText("zone"),
+                    json.flag("draining"),
+                    json.flag("votes"),
+                    json.number("silentSeconds"));
         }
+    }
+
+    /**
+     * The settings of the balancer, and the work that it cannot do.
+     *
+     * @param maxShardBytes the size above which the operator wants a shard to be split
+     * @param splitBytes the size in force, which is at most an eighth of the smallest disk
+     * @param replaceAfterSeconds for how long a node may be silent before its replicas are replaced
+     * @param restSeconds for how long a shard stays in place after a move
+     * @param emptyShards how many shards have almost no data
+     */
+    public record Balancer(
+            boolean paused,
+            long maxShardBytes,
+            long splitBytes,
+            long replaceAfterSeconds,
+            long restSeconds,
+            int emptyShards,
+            List<Obstacle> obstacles) {
+
+        public Balancer {
+            obstacles = List.copyOf(obstacles);
+        }
+
+        private void write(JsonWriter json) {
+            json.flag("paused", paused);
+            json.number("maxShardBytes", maxShardBytes);
+            json.number("splitBytes", splitBytes);
+            json.number("replaceAfterSeconds", replaceAfterSeconds);
+            json.number("restSeconds", restSeconds);
+            json.number("emptyShards", emptyShards);
+            json.objects("obstacles", obstacles, Obstacle::write);
+        }
+
+        private static Balancer read(JsonFields json) {
+            return new Balancer(
+                    json.flag("paused"),
+                    json.number("maxShardBytes"),
+                    json.number("splitBytes"),
+                    json.number("replaceAfterSeconds"),
+                    json.number("restSeconds"),
+                    (int) json.number("emptyShards"),
+                    json.objects("obstacles", Obstacle::read));
+        }
+    }
+
+    /**
+     * Why a rule of the balancer cannot do its work.
+     *
+     * @param rule {@code replace}, {@code count}, {@code zones}, {@code drain}, {@code size} or {@code space}
+     * @param cause one of the constants of this class
+     * @param text the cause and the remedy in sentences, which name no key
+     */
+    public record Obstacle(
+            String rule,
+            String cause,
+            @Nullable Integer shard,
+            @Nullable String node,
+            String text) {
+
+        /** The operator has paused the balancer. */
+        public static final String PAUSED = "paused";
+
+        /** More than a third of the nodes are silent, so nothing is replaced. */
+        public static final String TOO_MANY_SILENT = "too-many-silent";
+
+        /** Too few replicas of the shard run. */
+        public static final String NO_MAJORITY = "no-majority";
+
+        /** No node can take a replica or a vote. */
+        public static final String NO_TARGET = "no-target";
+
+        /** A node has too many replicas for a split. */
+        public static final String REPLICA_LIMIT = "replica-limit";
+
+        /** A node has too many replicas for a split, because of empty shards. */
+        public static final String EMPTY_SHARDS = "empty-shards";
+
+        /** A disk is too full for a split. */
+        public static final String NO_ROOM = "no-room";
+
+        /** The shard has only one collection, or one kept prefix. */
+        public static final String NO_KEY = "no-key";
+
+        private void write(JsonWriter json) {
+            json.text("rule", rule);
+            json.text("cause", cause);
+            json.number("shard", shard);
+            json.text("node", node);
+            json.text("text", text);
+        }
+
+        private static Obstacle read(JsonFields json) {
+            return new Obstacle(
+                    json.text("rule"),
+                    json.text("cause"),
+                    json.optionalInt("shard"),
+                    json.optionalText("node"),
+                    json.text("text"));
+        }
+    }
+
+    /** Returns the node with a name, or null. */
+    public @Nullable Node node(String name) {
+        return nodes.stream().filter(node -> node.name.equals(name)).findFirst().orElse(null);
     }
 
     /** Returns the shard with an id, or null. */
@@ -184,7 +330,8 @@ public record ShardStatus(
                 shards.stream().map(shard -> shard.shownIf(readable)).toList(),
                 kept.stream().map(prefix -> prefix.shownIf(readable)).toList(),
                 jobs.stream().map(job -> job.shownIf(readable)).toList(),
-                nodes);
+                nodes,
+                balancer);
     }
 
     public String toJson() {
@@ -194,6 +341,7 @@ public record ShardStatus(
             json.objects("kept", kept, (prefix, fields) -> prefix.write("prefix", fields));
             json.objects("jobs", jobs, ShardJob::write);
             json.objects("nodes", nodes, Node::write);
+            json.object("balancer", balancer, Balancer::write);
         });
     }
 
@@ -205,6 +353,7 @@ public record ShardStatus(
                 json.objects("shards", Shard::read),
                 json.objects("kept", fields -> ShownKey.read("prefix", fields)),
                 json.objects("jobs", ShardJob::read),
-                json.objects("nodes", Node::read));
+                json.objects("nodes", Node::read),
+                json.optionalObject("balancer", Balancer::read));
     }
 }

@@ -152,8 +152,16 @@ class StatusRecordsTest {
                 List.of(own, foreign),
                 List.of(
                         new ShardJob(1, "split", "done", 1, 2, foreign, null, null, TIME, TIME, 0, 0, null),
-                        new ShardJob(2, "move", "fetch", 1, null, null, "a", "d", TIME, null, 3, 4, "waits")),
-                List.of(new ShardStatus.Node("a", true, 1, 64, 1L << 40)));
+                        new ShardJob(2, "move", "fetch", 1, null, null, "a", "d", TIME, null, 3, 4, "waits", "drain")),
+                List.of(new ShardStatus.Node("a", true, 1, 64, 1L << 40, 1L << 41, "east", true, false, 7)),
+                new ShardStatus.Balancer(
+                        true,
+                        1L << 34,
+                        1L << 33,
+                        600,
+                        60,
+                        2,
+                        List.of(new ShardStatus.Obstacle("size", ShardStatus.Obstacle.NO_ROOM, 1, "a", "full"))));
 
         assertThat(ShardStatus.parse(status.toJson())).isEqualTo(status);
         ShardStatus shown = status.shownIf(key -> key[0] == 'a');
