@@ -13,7 +13,7 @@ public final class Family {
     private final int level;
     private final List<RedisCommand> commands = new ArrayList<>();
 
-    /** @param level the level of the cluster that the writing commands need */
+    /** @param level the level of the cluster that the commands need as part of a write */
     public Family(String category, int level) {
         this.category = category;
         this.level = level;

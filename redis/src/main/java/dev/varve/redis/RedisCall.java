@@ -165,6 +165,12 @@ public final class RedisCall implements EncodedOperation, Task {
         return command.has(Flag.READ_ONLY);
     }
 
+    /** The leader must know the command, also if it only reads within a write. */
+    @Override
+    public int level() {
+        return Math.max(EncodedOperation.super.level(), command.level());
+    }
+
     @Override
     public long sizeBytes() {
         return arguments.sizeBytes();

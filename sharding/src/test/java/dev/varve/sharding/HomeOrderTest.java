@@ -3,6 +3,7 @@ package dev.varve.sharding;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.sharding.jobs.ShardAdmin;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,6 +94,6 @@ class HomeOrderTest {
     void everyShardHasTheLevelOfEveryCommand() {
         assertThat(ClusterLevel.HIGHEST)
                 .as("before a command needs a higher level, ShardRouter must raise it in all shards of that command")
-                .isEqualTo(ClusterLevel.SHARDS);
+                .isEqualTo(ShardAdmin.LEVEL);
     }
 }

@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own, and
- * needs {@link ClusterLevel#REDIS}. The request row of a named command remembers its result.
+ * needs at least {@link ClusterLevel#REDIS}. The request row of a named command remembers its result.
  */
 public interface EncodedOperation extends Operation {
 

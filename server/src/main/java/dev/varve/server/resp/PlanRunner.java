@@ -196,7 +196,7 @@ final class PlanRunner {
     private List<PipedCommand> gather(PipedCommand first) {
         KeyValueService keys = connection.server().keys();
         boolean hasLevel = keys.hasRedisLevel();
-        int level = hasLevel ? ClusterLevel.REDIS : keys.freeLevel();
+        int level = Math.max(hasLevel ? ClusterLevel.REDIS : 0, keys.freeLevel());
         long bytesLeft =
                 Math.min(Pipeline.BYTES_MAX, connection.server().limits().writeBytesMax());
         List<PipedCommand> commands = new ArrayList<>(Math.min(1 + waiting.size(), Pipeline.COMMANDS_MAX));
@@ -207,7 +207,7 @@ final class PlanRunner {
             Plan oldest = hasLevel ? next.direct : next.task.plan(Task.Form.OLDEST);
             reads = reads && next.onlyReads;
             plain = plain && WritePipeline.isPlain(oldest);
-            mixed = mixed && (hasLevel || levelOf(oldest) <= level);
+            mixed = mixed && (level == ClusterLevel.HIGHEST || levelOf(oldest) <= level);
             bytesLeft -= next.sizeBytes;
             if (!commands.isEmpty()) {
                 if (!(reads || plain || mixed)

@@ -189,7 +189,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             for (int j = 0; j < command.submitted.operations().size(); j++) {
                 Operation operation = command.submitted.operations().get(j);
                 returnsValues |= operation.returnsValue();
-                raisesLevel |= !hasLevel && operation.level() >= ClusterLevel.REDIS;
+                raisesLevel |= !hasLevel && operation.level() == ClusterLevel.REDIS;
                 // One call says for all that they are a pipeline. Each script must know it.
                 if (operation instanceof EncodedOperation encoded && !(isMarked && encoded instanceof RedisCall)) {
                     EncodedOperation formed = form(encoded, command, carried);

@@ -14,7 +14,6 @@ import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.Request.Wish;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
@@ -183,7 +182,7 @@ final class JobDesk {
                         .memberNodes();
                 RequestCheck.checkBasics(wish, keeper.catalogue(), nodes);
             }
-            return NodeCalls.ended(done -> host.checkLevel(ClusterLevel.SHARDS, done));
+            return NodeCalls.ended(done -> host.checkLevel(ShardAdmin.LEVEL, done));
         }
 
         private CompletableFuture<byte[]> send(Request request) {

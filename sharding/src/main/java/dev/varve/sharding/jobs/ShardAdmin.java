@@ -8,6 +8,7 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.Request.Wish;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class ShardAdmin {
+
+    /** The level that enabling raises. Each shard inherits it, so that no command has to raise the level of a shard. */
+    public static final int LEVEL = ClusterLevel.MORE_REDIS;
 
     private final @Nullable JobDesk desk;
 

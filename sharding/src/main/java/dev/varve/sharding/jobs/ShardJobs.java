@@ -11,7 +11,6 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
@@ -273,7 +272,7 @@ final class ShardJobs {
     /** A level cannot be lowered again, so only an accepted request raises it. */
     private void raiseLevel() {
         long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ORDER_MILLIS);
-        await(done -> root.requireLevel(ClusterLevel.SHARDS, deadlineNanos, done));
+        await(done -> root.requireLevel(ShardAdmin.LEVEL, deadlineNanos, done));
     }
 
     /** Waits for an operation of the root, and throws its failure. */

@@ -118,7 +118,7 @@ class ShardJobsTest {
             assertThat(cluster.awaitLeader(0).level()).isLessThan(ClusterLevel.SHARDS);
 
             assertOneSucceeds(cluster, admin -> admin.enable(3, ADMIN, soon()));
-            assertThat(cluster.awaitLeader(0).level()).isEqualTo(ClusterLevel.SHARDS);
+            assertThat(cluster.awaitLeader(0).level()).isEqualTo(ShardAdmin.LEVEL);
             assertOneSucceeds(cluster, admin -> admin.splitAt(bytes("m"), ADMIN, soon()));
             assertThat(refusal(cluster.admin("c").splitAt(new byte[5000], ADMIN, soon())))
                     .hasMessageContaining("the limit is 4096");

@@ -39,8 +39,11 @@ public final class ClusterLevel {
     /** Allows shards: revisions with gaps, and splits. A cluster that only has the level writes none of these. */
     public static final int SHARDS = 7;
 
+    /** Allows the Redis commands that version 0.3 does not know, and the rows that only these commands write. */
+    public static final int MORE_REDIS = 8;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = SHARDS;
+    public static final int HIGHEST = MORE_REDIS;
 
     private static final byte KIND = 5;
 
@@ -52,7 +55,7 @@ public final class ClusterLevel {
             case 0 -> "0.1.0";
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
             case EXPIRY, REDIS -> "0.3.0";
-            case LARGE_WRITES, SHARDS -> "0.4.0";
+            case LARGE_WRITES, SHARDS, MORE_REDIS -> "0.4.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
