@@ -71,6 +71,7 @@ public final class Routes {
     public static final String SHARDS_ENABLE = "/v1/shards/enable";
     public static final String SHARDS_SPLIT = "/v1/shards/split";
     public static final String SHARDS_MOVE = "/v1/shards/move";
+    public static final String SHARDS_CANCEL = "/v1/shards/cancel";
 
     /** The prefixes inside which no shard is split. */
     public static final String SHARDS_KEPT = "/v1/shards/kept";

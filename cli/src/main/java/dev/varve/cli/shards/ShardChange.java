@@ -19,7 +19,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** A command that begins a job, follows it, and prints the shards that it has changed. */
+/** A command that begins or cancels a job, follows it, and prints the shards that it has changed. */
 abstract sealed class ShardChange implements Callable<Integer> {
 
     private static final String OUTPUT = "-o json prints the ended job.";
@@ -164,6 +164,29 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 return run(shards -> shards.split(id));
             }
             throw new Usage("Give either KEY or --shard.");
+        }
+    }
+
+    /** Cancels a move. */
+    @Command(
+            name = "cancel",
+            description = {
+                "Cancels a move, and waits for the result.",
+                "The shard stays on its nodes, and the target deletes what it has copied. A split cannot be cancelled.",
+                OUTPUT
+            })
+    static final class Cancel extends ShardChange {
+
+        @Parameters(paramLabel = "JOB", description = "The number of the job, as 'varve shards list' shows it.")
+        private long job;
+
+        Cancel(Console console) {
+            super(console);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            return run(shards -> shards.cancel(job));
         }
     }
 

@@ -109,6 +109,17 @@ public final class ShardClient {
                 .with(QueryParameters.TO, to));
     }
 
+    /** Cancels a move, and returns it when it has ended. */
+    Result cancel(long number) throws IOException {
+        RequestTarget target = new RequestTarget(Routes.SHARDS_CANCEL).with(QueryParameters.JOB, Long.toString(number));
+        ShardJob job = follow(ShardJob.parse(send("POST", target)));
+        if (!job.step().equals(ShardJob.CANCELLED)) {
+            throw new Failure("Job " + number + " was done before it could be cancelled." + SEE_LIST);
+        }
+        console.say("Job " + number + " is cancelled.");
+        return new Result(job, await("The list lacks its shard", status -> status.shard(job.shard()) != null));
+    }
+
     /** Forbids splits inside a prefix, or allows them again. */
     void keep(byte[] prefix, boolean kept) throws IOException {
         send(kept ? "PUT" : "DELETE", new RequestTarget(Routes.SHARDS_KEPT).with(QueryParameters.PREFIX, prefix));

@@ -194,6 +194,22 @@ class ShardsCommandTest {
     }
 
     @Test
+    void aCancellationIsReportedOnlyWhenTheMoveHasEndedAsCancelled() {
+        changeAnswer = job("move", "fetch", 1, "it is being cancelled").toJson();
+        lists.add(status(List.of(job("move", "done", 1, null)), shard(1, null, null, "a:leader", "b", "d")));
+        assertThat(shell.run("shards", "cancel", "7")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("Job 7 was done before it could be cancelled");
+
+        lists.clear();
+        lists.add(status(
+                List.of(job("move", "cancelled", 1, "")), shard(1, null, null, "a:leader", "b", "c", "d:leaving")));
+        assertThat(shell.run("shards", "cancel", "7")).isZero();
+        assertThat(shell.err()).contains("Job 7 is cancelled.");
+        assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b c.\n");
+        assertThat(changes).containsOnly("POST /v1/shards/cancel?job=7");
+    }
+
+    @Test
     void aCancelledJobARefusalAndAnUnknownOutcomeFail() {
         changeAnswer = job("move", "fetch", 1, null).toJson();
         lists.add(status(List.of(job("move", "cancelled", 1, "d is silent"))));

@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import static dev.varve.protocol.QueryParameters.FROM;
+import static dev.varve.protocol.QueryParameters.JOB;
 import static dev.varve.protocol.QueryParameters.KEY;
 import static dev.varve.protocol.QueryParameters.KEY64;
 import static dev.varve.protocol.QueryParameters.PREFIX;
@@ -35,6 +36,7 @@ final class ShardEndpoints {
             Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable).only(REPLICAS, PREVIEW, TIMEOUT),
             Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
             Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_CANCEL, "POST", ShardEndpoints::cancel).only(JOB, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
                     .only(PREFIX, PREFIX64, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
@@ -78,6 +80,11 @@ final class ShardEndpoints {
         String from = parameters.optionalText(FROM);
         String to = parameters.optionalText(TO);
         return job((shards, request) -> shards.move(request.caller(), shard, from, to, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler cancel(Parameters parameters) {
+        int job = number(JOB, parameters.text(JOB));
+        return job((shards, request) -> shards.cancel(request.caller(), job, request.deadlineNanos()));
     }
 
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {

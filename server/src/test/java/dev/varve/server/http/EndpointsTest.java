@@ -126,6 +126,7 @@ class EndpointsTest {
                         entry("POST /v1/shards/enable", Permission.ADMIN),
                         entry("POST /v1/shards/split", Permission.ADMIN),
                         entry("POST /v1/shards/move", Permission.ADMIN),
+                        entry("POST /v1/shards/cancel", Permission.ADMIN),
                         entry("PUT /v1/shards/kept", Permission.ADMIN),
                         entry("DELETE /v1/shards/kept", Permission.ADMIN),
                         entry("POST /v1/admin/scrub", Permission.ADMIN),

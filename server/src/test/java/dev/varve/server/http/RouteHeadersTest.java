@@ -58,6 +58,8 @@ class RouteHeadersTest {
             "?repository=r",
             "POST /v1/shards/move",
             "?shard=1&to=n2",
+            "POST /v1/shards/cancel",
+            "?job=1",
             "PUT /v1/shards/kept",
             "?prefix=k",
             "DELETE /v1/shards/kept",

@@ -95,6 +95,12 @@ public final class ShardControl {
                 shards.admin().move(shard, from, to, caller.sender(), deadlineNanos));
     }
 
+    /** Begins to cancel a move. */
+    public CompletableFuture<ShardJob> cancel(Caller caller, long job, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return job(caller, "shards-cancel", "job " + job, shards.admin().cancel(job, caller.sender(), deadlineNanos));
+    }
+
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */
     public CompletableFuture<Boolean> keep(Caller caller, byte[] prefix, boolean kept, long deadlineNanos) {
         caller.require(Permission.ADMIN);
@@ -181,7 +187,14 @@ public final class ShardControl {
                 job.isRunning() ? null : time(job.endedMicros()),
                 doneBytes,
                 totalBytes,
-                unlessEmpty(job.isRunning() ? waiting : job.note()));
+                note(job, waiting));
+    }
+
+    private static @Nullable String note(Job job, String waiting) {
+        if (job.isCancelling()) {
+            return "it is being cancelled" + (waiting.isEmpty() ? "" : "; " + waiting);
+        }
+        return unlessEmpty(job.isRunning() ? waiting : job.note());
     }
 
     private static @Nullable ShownKey shown(byte @Nullable [] key) {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param user the user who has requested it; empty if the cluster has started it
  * @param startedMicros in cluster time
  * @param endedMicros in cluster time; 0 while it runs
- * @param note why it was cancelled, or empty
+ * @param note why it was cancelled, or is to be; otherwise empty
  */
 @SuppressWarnings("ArrayRecordComponent") // Jobs are compared by number and step.
 public record Job(
@@ -86,7 +86,16 @@ public record Job(
 
     /** Returns this job at another step. */
     public Job at(Step next) {
-        return with(next, 0, "");
+        return with(next, 0, note);
+    }
+
+    /** Returns this move with the wish to cancel it. It runs until its shard has confirmed its voters. */
+    public Job cancelling(String why) {
+        return with(step, 0, why);
+    }
+
+    public boolean isCancelling() {
+        return isRunning() && !note.isEmpty();
     }
 
     public Job done(long nowMicros) {

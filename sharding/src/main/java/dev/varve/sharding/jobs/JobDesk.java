@@ -216,6 +216,7 @@ final class JobDesk {
         int keyBytes = switch (wish) {
             case Wish.SplitAt split -> split.key().length;
             case Wish.Keep keep -> keep.prefix().length;
+            case Wish.Cancel _ -> 0;
             case Wish.Enable _, Wish.Split _, Wish.Move _ -> 0;
         };
         if (keyBytes > keyBytesMax) {

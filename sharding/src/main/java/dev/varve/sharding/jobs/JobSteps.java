@@ -153,9 +153,11 @@ final class JobSteps {
                         : new Action.Write(job.at(Step.FETCH));
             }
             wanted.add(replica.member());
-        } else if (to == null && !picture.mostRun(job.shard(), wanted) && wanted.size() < voters.size()) {
-            return setVoters(
-                    leader, voters, picture, job.cancelled(picture.nowMicros(), "too few of the other replicas run"));
+        } else if (to == null
+                && wanted.size() < voters.size()
+                && (job.isCancelling() || !picture.mostRun(job.shard(), wanted))) {
+            String why = job.isCancelling() ? job.note() : "too few of the other replicas run";
+            return setVoters(leader, voters, picture, job.cancelled(picture.nowMicros(), why));
         }
         return job.step() == Step.SWAP
                 ? setVoters(leader, wanted.stream().sorted().toList(), picture, job.done(picture.nowMicros()))
@@ -165,7 +167,9 @@ final class JobSteps {
     /** Returns why a move must be cancelled before its target is a voter, or null. */
     private static @Nullable String failure(
             Job job, String to, NodeReport.@Nullable Replica replica, Picture picture, Target target) {
-        if (!picture.answers(to)) {
+        if (job.isCancelling()) {
+            return job.note();
+        } else if (!picture.answers(to)) {
             return target.silent.compareTo(PATIENCE) < 0 ? null : "node '" + to + "' was silent for a minute";
         } else if (replica != null && replica.member().equals(job.source())) {
             return "node '" + to + "' has its replica again";

@@ -22,6 +22,9 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
         /** Splits a shard at a key that its leader chooses. */
         record Split(int shard) implements Wish {}
 
+        /** Cancels a move. */
+        record Cancel(long job) implements Wish {}
+
         record Move(
                 int shard, @Nullable String from, @Nullable String to) implements Wish {}
 
@@ -44,6 +47,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
                     case Wish.Enable enable -> out.u8(1).i32(enable.replicas());
                     case Wish.SplitAt split -> out.u8(2).longBytes(split.key());
                     case Wish.Split split -> out.u8(3).i32(split.shard());
+                    case Wish.Cancel cancel -> out.u8(19).i64(cancel.job());
                     case Wish.Move move ->
                         out.u8(4).i32(move.shard()).optionalText(move.from()).optionalText(move.to());
                     case Wish.Keep keep -> out.u8(5).longBytes(keep.prefix()).u8(keep.isKept() ? 1 : 0);
@@ -64,6 +68,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
             case 3 -> new Wish.Split(in.i32());
             case 4 -> new Wish.Move(in.i32(), in.optionalText(), in.optionalText());
             case 5 -> new Wish.Keep(in.longBytes(), in.u8() != 0);
+            case 19 -> new Wish.Cancel(in.i64());
             default -> throw new IllegalArgumentException("unknown kind of request: " + kind);
         };
     }

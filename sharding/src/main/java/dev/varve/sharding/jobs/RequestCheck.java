@@ -43,6 +43,7 @@ final class RequestCheck {
         return switch (request.wish()) {
             case Wish.Enable(int replicas) -> enable(replicas);
             case Wish.SplitAt(byte[] key) -> splitAt(key);
+            case Wish.Cancel(long job) -> List.of(cancel(job));
             case Wish.Move move -> move(move.shard(), move.from(), move.to());
             case Wish.Keep keep -> keep.isKept() ? keep(keep.prefix()) : unkeep(keep.prefix());
             case Wish.Split _ -> throw new IllegalStateException("the key of the split has not been chosen");
@@ -153,8 +154,7 @@ final class RequestCheck {
                     Kind.BLOCKED,
                     "node '" + from + "' is the target of job " + running.number() + ", which still runs: "
                             + running.describe(),
-                    "Wait for its end. The job is cancelled if its target is silent for a minute, or makes no"
-                            + " progress for ten");
+                    "Wait for its end, or run 'varve shards cancel " + running.number() + "'");
         }
         checkEnds(shard, from, to);
         List<Catalogue.Change> changes = new ArrayList<>();
@@ -179,6 +179,26 @@ final class RequestCheck {
         changes.add(
                 job(Job.Kind.MOVE, to == null ? Job.Step.SWAP : Job.Step.FETCH, id, 0, null, List.of(), source, to));
         return changes;
+    }
+
+    private Job cancel(long number) {
+        Job job = catalogue.job(number);
+        if (job == null) {
+            throw invalid("there is no job " + number, "'varve shards list' shows the jobs that run");
+        } else if (job.step() == Job.Step.CANCELLED && request.repeated()) {
+            return job;
+        } else if (!job.isRunning()) {
+            throw invalid("job " + number + " has ended already", "'varve shards list' shows the shards");
+        } else if (job.kind() == Job.Kind.REFILL) {
+            throw invalid(
+                    "job " + number + " replaces a lost replica, and would begin again",
+                    "Move the replica with 'varve shards move " + job.shard() + " --from " + job.to() + " --to NODE'");
+        } else if (job.kind() != Job.Kind.MOVE) {
+            throw invalid(
+                    "job " + number + " is no move, and only moves can be cancelled",
+                    "'varve shards list' shows what it waits for");
+        }
+        return job.cancelling("an operator asked for that");
     }
 
     private void checkEnds(Catalogue.Listed shard, @Nullable String from, @Nullable String to) {

@@ -78,6 +78,11 @@ public final class ShardAdmin {
         return job(new Wish.Move(shard, from, to), sender, deadlineNanos);
     }
 
+    /** Begins to cancel a move. It is done instead if its shard has changed its voters already. */
+    public CompletableFuture<Job> cancel(long job, Sender sender, long deadlineNanos) {
+        return job(new Wish.Cancel(job), sender, deadlineNanos);
+    }
+
     /** Forbids splits between the keys that begin with a prefix. */
     public CompletableFuture<Void> keep(byte[] prefix, Sender sender, long deadlineNanos) {
         return request(new Wish.Keep(prefix, true), sender, deadlineNanos).thenAccept(_ -> {});

@@ -400,7 +400,7 @@ final class ShardJobs {
                 job.number(),
                 job.describe(),
                 job.step().name().toLowerCase(Locale.ROOT),
-                job.note().isEmpty() ? "" : ", because " + job.note());
+                job.note().isEmpty() ? "" : (job.isRunning() ? ", cancelling" : ",") + " because " + job.note());
         if (!job.isRunning()) {
             listener.ended(job);
         }

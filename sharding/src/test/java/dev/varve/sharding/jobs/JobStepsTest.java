@@ -146,6 +146,30 @@ class JobStepsTest {
     }
 
     @Test
+    void anOperatorCancelsAMoveUnlessItsSwapHasHappened() {
+        moveUntilSwap();
+        scene.request(new Wish.Cancel(1));
+        assertThat(job().at(Step.FETCH).isCancelling()).isTrue();
+        scene.replica("a", 1).voters = MOVED;
+        assertThat(orders(next())).containsExactly(new Order.SetVoters("a", 1, MOVED, MOVED));
+        assertThat(job().done(1).note()).isEmpty();
+
+        scene.replica("a", 1).voters = THREE;
+        assertThat(advanceTo(Step.CANCELLED)).containsExactly(new Order.SetVoters("a", 1, THREE, THREE));
+        assertThat(job().note()).isEqualTo("an operator asked for that");
+    }
+
+    @Test
+    void aCancelledRemovalKeepsTheVoter() {
+        List<String> four = Scene.ALL.subList(0, 4);
+        scene.group(Scene.FIRST, four);
+        scene.write(new Catalogue.Listed(Scene.FIRST, four));
+        scene.request(new Wish.Move(1, "d", null));
+        scene.request(new Wish.Cancel(1));
+        assertThat(advanceTo(Step.CANCELLED)).containsExactly(new Order.SetVoters("a", 1, four, four));
+    }
+
+    @Test
     void aMoveWhoseSwapHasHappenedIsDoneAlthoughItsTargetIsSilent() {
         moveUntilSwap();
         scene.silent.add("d");

@@ -51,6 +51,22 @@ class RequestCheckTest {
     }
 
     @Test
+    void onlyAMoveThatRunsCanBeCancelled() {
+        assertInvalid(new Wish.Cancel(1), "there is no job 1");
+        scene.request(new Wish.Move(1, "c", "d"));
+        scene.write(scene.catalogue.runningJobs().getFirst().done(2));
+        assertInvalid(new Wish.Cancel(1), "job 1 has ended already");
+
+        scene.on("c").remove(1);
+        scene.succeed(Upkeep.next(1, scene.catalogue, scene.picture()));
+        assertInvalid(new Wish.Cancel(2), "'varve shards move 1 --from c --to NODE'");
+
+        scene = Scene.sharded();
+        scene.request(splitAt("m"));
+        assertInvalid(new Wish.Cancel(1), "only moves can be cancelled");
+    }
+
+    @Test
     void shardsAreEnabledOnceWithThreeOrFiveReplicasOnRunningNodes() {
         scene = Scene.unsharded();
         assertInvalid(splitAt("m"), "Run 'varve shards enable' first");
@@ -151,7 +167,7 @@ class RequestCheckTest {
     void aMoveAwayFromTheTargetOfARunningMoveNamesThatJob() {
         scene.request(new Wish.Move(1, "c", "d"));
         assertRefused(new Wish.Move(1, "d", null), Kind.BLOCKED, "job 1, which still runs: move shard 1 from c to d");
-        assertRefused(new Wish.Move(1, "d", "e"), Kind.BLOCKED, "cancelled if its target is silent for a minute");
+        assertRefused(new Wish.Move(1, "d", "e"), Kind.BLOCKED, "'varve shards cancel 1'");
         assertInvalid(new Wish.Move(1, "e", null), "'e' has no replica");
     }
 

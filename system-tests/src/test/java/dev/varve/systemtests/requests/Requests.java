@@ -180,6 +180,7 @@ final class Requests {
             ADMIN POST /v1/shards/enable?replicas=$text
             ADMIN POST /v1/shards/split?key=$key&shard=$text
             ADMIN POST /v1/shards/move?shard=$text&from=$text&to=$text
+            ADMIN POST /v1/shards/cancel?job=$text
             ADMIN PUT /v1/shards/kept?prefix=$prefix
             ADMIN DELETE /v1/shards/kept?prefix=$prefix
             ADMIN POST /v1/admin/scrub
