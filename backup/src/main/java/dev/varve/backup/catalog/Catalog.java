@@ -10,6 +10,7 @@ import dev.varve.backup.repository.OpenRepository;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
@@ -31,6 +32,7 @@ public final class Catalog {
     private final List<Backup> backups;
     private final List<Backup> unplaced;
     private final List<Period> periods;
+    private final List<Period> overlapping;
     private final List<DamagedObjectException> damage;
 
     private Catalog(
@@ -52,8 +54,30 @@ public final class Catalog {
         this.periods = inOrder(lineage, ends, end -> end.period().incarnation(), End::place).stream()
                 .map(End::period)
                 .toList();
+        this.overlapping = search.overlapping().stream()
+                .sorted(Comparator.comparingInt((Period period) -> lineage.rank(period.incarnation()))
+                        .thenComparingLong(Period::lastRevision))
+                .toList();
         this.unplaced = search.unplaced();
-        this.damage = List.copyOf(damage);
+        this.damage = damage.stream().map(each -> each.in(repository.shard())).toList();
+    }
+
+    private Catalog(Catalog other) {
+        this.repository = other.repository;
+        this.lineage = other.lineage;
+        this.backups = other.backups;
+        this.periods = other.overlapping;
+        this.overlapping = other.overlapping;
+        this.unplaced = other.unplaced;
+        this.damage = other.damage;
+    }
+
+    /**
+     * Returns this catalog with each backup in all periods on which it lies. With shards, each backup begins a short
+     * timeline of its own, and must count for the long one of the archiver too.
+     */
+    Catalog overlapping() {
+        return new Catalog(this);
     }
 
     private record End(Period period, Place place) {}

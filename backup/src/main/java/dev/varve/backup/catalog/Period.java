@@ -15,13 +15,14 @@ import org.jspecify.annotations.Nullable;
  * @param backups the backups that lie on this history, ordered by index; at least one
  * @param groups the archived entries. They may begin before the first backup
  */
-public record Period(List<Backup> backups, List<PieceGroup> groups) {
+public record Period(List<Backup> backups, List<PieceGroup> groups) implements Moments {
 
     public Period {
         backups = List.copyOf(backups);
         groups = List.copyOf(groups);
     }
 
+    @Override
     public long incarnation() {
         return backups.getFirst().incarnation();
     }
@@ -32,11 +33,13 @@ public record Period(List<Backup> backups, List<PieceGroup> groups) {
     }
 
     /** The first moment that can be restored. */
+    @Override
     public Instant from() {
         return backups.stream().map(Backup::time).min(Comparator.naturalOrder()).orElseThrow();
     }
 
     /** The time before which the period has all writes. */
+    @Override
     public Instant to() {
         Instant to = groups.isEmpty()
                 ? from()
@@ -50,10 +53,12 @@ public record Period(List<Backup> backups, List<PieceGroup> groups) {
     }
 
     /** The first revision whose state can be restored. */
+    @Override
     public long firstRevision() {
         return backups.getFirst().revision();
     }
 
+    @Override
     public long lastRevision() {
         return groups.isEmpty() ? firstRevision() : groups.getLast().last().lastRevision();
     }

@@ -34,6 +34,9 @@ final class PeriodSearch {
     private final List<DamagedObjectException> damage;
     private final List<Period> periods = new ArrayList<>();
 
+    /** The periods before each backup was given to one timeline. */
+    private final List<Period> overlapping = new ArrayList<>();
+
     /** The pieces since the last gap. */
     private final List<PieceGroup> groups = new ArrayList<>();
 
@@ -68,6 +71,7 @@ final class PeriodSearch {
                 owned.put(period, own);
             }
         }
+        overlapping.addAll(periods);
         periods.replaceAll(period -> withoutOthers(period, Set.copyOf(owned.getOrDefault(period, List.of())), free));
         periods.forEach(period -> period.backups().forEach(free::remove));
         Map<List<Object>, List<Backup>> sameState = free.stream()
@@ -75,8 +79,16 @@ final class PeriodSearch {
                         backup -> List.of(backup.incarnation(), backup.checkpoint()),
                         LinkedHashMap::new,
                         Collectors.toList()));
-        sameState.values().forEach(same -> periods.add(new Period(same, List.of())));
+        for (List<Backup> same : sameState.values()) {
+            periods.add(new Period(same, List.of()));
+            overlapping.add(periods.getLast());
+        }
         return periods;
+    }
+
+    /** The same periods, each with all backups that lie on it. */
+    List<Period> overlapping() {
+        return overlapping;
     }
 
     /** The backups whose checkpoint is in a piece that could not be read. */

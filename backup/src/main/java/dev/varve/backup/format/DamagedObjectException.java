@@ -5,7 +5,8 @@ public final class DamagedObjectException extends BackupException {
 
     private static final long serialVersionUID = 1L;
 
-    private final String object;
+    private final String path;
+    private final String state;
     private final boolean missing;
 
     /** @param reason a clause, such as "its SHA-256 does not match" */
@@ -13,9 +14,10 @@ public final class DamagedObjectException extends BackupException {
         this(object, false, "is damaged: " + reason);
     }
 
-    private DamagedObjectException(String object, boolean missing, String state) {
-        super("The object " + object + " " + state + ".");
-        this.object = object;
+    private DamagedObjectException(String path, boolean missing, String state) {
+        super("The object " + path + " " + state + ".");
+        this.path = path;
+        this.state = state;
         this.missing = missing;
     }
 
@@ -24,9 +26,20 @@ public final class DamagedObjectException extends BackupException {
         return new DamagedObjectException(object, true, "is missing");
     }
 
-    /** The name of the object. */
+    /** Returns the same finding, with the whole name of an object of a shard. */
+    public DamagedObjectException in(int shard) {
+        String whole = ShardFolder.path(shard, object());
+        return whole.equals(path) ? this : new DamagedObjectException(whole, missing, state);
+    }
+
+    /** The name of the object, without the folder of its shard. */
     public String object() {
-        return object;
+        return ShardFolder.object(path);
+    }
+
+    /** The name of the object as in the message. */
+    public String path() {
+        return path;
     }
 
     /** True if the object does not exist. */

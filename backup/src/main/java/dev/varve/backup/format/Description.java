@@ -15,8 +15,13 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonGenerator;
 
 /** Describes a backup completely. A backup exists once its description is stored. Immutable. */
 public final class Description {
@@ -44,6 +49,17 @@ public final class Description {
      */
     public static Description of(
             ManifestState state, List<BackupFile> files, String address, long wallMicros, long clusterMicros) {
+        return of(state, files, address, wallMicros, clusterMicros, null);
+    }
+
+    /** Like the other method, for the root of a cluster that may have shards. */
+    public static Description of(
+            ManifestState state,
+            List<BackupFile> files,
+            String address,
+            long wallMicros,
+            long clusterMicros,
+            Backup.@Nullable Cut cut) {
         ReplayStart checkpoint = state.madeCheckpoint();
         ByteBuffer edits = state.encode();
         byte[] manifest = new byte[edits.remaining()];
@@ -57,8 +73,35 @@ public final class Description {
                 EntryMark.of(checkpoint),
                 clusterMicros,
                 files.size(),
-                sizeBytes(files));
+                sizeBytes(files),
+                checkpoint.settledRevision(),
+                Backup.NO_PARENT,
+                cut);
         return new Description(backup, manifest, files);
+    }
+
+    /**
+     * Describes the first state of a shard. The result depends only on the log, so all archivers write the same link.
+     *
+     * @param split the entry of the parent that has the split
+     * @param revision the revision of the split's write
+     */
+    public static Description link(int parent, long incarnation, EntryMark split, long revision) {
+        BackupName name = new BackupName(Times.ofMicros(split.timeMicros()), incarnation, revision);
+        Backup link = new Backup(
+                name,
+                "",
+                "",
+                new StoreId(0, 0),
+                ClusterLevel.SHARDS,
+                split,
+                split.timeMicros(),
+                0,
+                0,
+                revision,
+                parent,
+                null);
+        return new Description(link, new byte[0], List.of());
     }
 
     private static long sizeBytes(List<BackupFile> files) {
@@ -106,7 +149,44 @@ public final class Description {
             json.writeArrayPropertyStart("files");
             files.forEach(file -> json.writeString(file.object()));
             json.writeEndArray();
+            writeShardFields(json);
         }));
+    }
+
+    private void writeShardFields(JsonGenerator json) {
+        if (backup.settledRevision() != backup.revision()) {
+            json.writeNumberProperty("settled", backup.settledRevision());
+        }
+        if (backup.isLink()) {
+            json.writeNumberProperty("parent", backup.parent());
+        }
+        Backup.Cut cut = backup.cut();
+        if (cut != null) {
+            json.writeNumberProperty("clusterRevision", cut.revision());
+            json.writeNumberProperty("shardFiles", cut.fileCount());
+            json.writeNumberProperty("shardBytes", cut.sizeBytes());
+            json.writeArrayPropertyStart("shards");
+            new TreeMap<>(cut.shards()).forEach((shard, name) -> json.writeString(shard + "/" + name));
+            json.writeEndArray();
+        }
+    }
+
+    private static Backup.@Nullable Cut readCut(JsonFields json) throws DamagedObjectException {
+        long revision = json.number("clusterRevision", -1);
+        if (revision < 0) {
+            return null;
+        }
+        Map<Integer, BackupName> shards = new HashMap<>();
+        for (String text : json.texts("shards")) {
+            int slash = text.indexOf('/');
+            int shard = Integer.parseInt(text.substring(0, slash));
+            BackupName name = BackupName.parse(text.substring(slash + 1));
+            if (shard <= 0 || name == null) {
+                throw new IllegalArgumentException(text);
+            }
+            shards.put(shard, name);
+        }
+        return new Backup.Cut(revision, shards, Math.toIntExact(json.number("shardFiles")), json.number("shardBytes"));
     }
 
     /** Reads the description of a backup to the end of the stream. */
@@ -133,7 +213,10 @@ public final class Description {
                     new EntryMark(json.number("index"), json.number("term"), json.number("checkpointMicros")),
                     json.number("clusterMicros"),
                     files.size(),
-                    sizeBytes(files));
+                    sizeBytes(files),
+                    json.number("settled", name.revision()),
+                    Math.toIntExact(json.number("parent", Backup.NO_PARENT)),
+                    readCut(json));
             return new Description(backup, Base64.getDecoder().decode(json.text("manifest")), files);
         } catch (IllegalArgumentException | IndexOutOfBoundsException | ArithmeticException e) {
             throw new DamagedObjectException(name.object(), "a field is not valid");

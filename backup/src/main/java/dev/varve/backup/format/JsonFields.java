@@ -96,6 +96,10 @@ final class JsonFields {
         return required(numbers, name);
     }
 
+    long number(String name, long ifAbsent) {
+        return numbers.getOrDefault(name, ifAbsent);
+    }
+
     List<String> texts(String name) throws DamagedObjectException {
         return required(arrays, name);
     }

@@ -2,7 +2,9 @@ package dev.varve.backup.format;
 
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
@@ -60,6 +62,21 @@ public record Piece(PieceName name, EntryMark previous, Instant since, long offs
     /** Returns the revision after an entry. Verifies the checksums of its frames. */
     public static long lastRevision(LogEntry entry) throws IOException {
         return FrameCursor.plain(entry.payload()).lastRevision(entry.firstRevision() - 1);
+    }
+
+    /**
+     * Returns the settled revision after an entry: later entries have only writes with higher commit revisions. Without
+     * shards that is its {@link #lastRevision}. Verifies the checksums of its frames.
+     *
+     * @param before the settled revision before the entry
+     */
+    public static long settledRevision(LogEntry entry, long before) throws IOException {
+        long revision = lastRevision(entry);
+        FrameCursor first = FrameCursor.trusted(entry.payload());
+        if (first.next() && first.kind() == FrameKind.REVISION) {
+            return RevisionFrame.settledAfter(before, RevisionFrame.settledLimit(first), revision);
+        }
+        return revision < entry.firstRevision() ? before : revision;
     }
 
     /** Returns the cluster level that a version must be able to read for entries whose checksums were verified. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param group the first index of the group. A group has about {@link #GROUP_PIECES} pieces, so that listings are short
  * @param firstIndex index of the first entry
  * @param lastIndex index of the last entry
- * @param lastRevision the revision after the last entry
+ * @param lastRevision the {@linkplain Piece#settledRevision settled revision} after the last entry
  * @param until the wall-clock time before which the timeline has all writes with this piece
  * @param level the cluster level that a version must be able to read for its entries. The name leaves out 0
  */

@@ -6,6 +6,7 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.storage.io.Environment;
@@ -141,7 +142,7 @@ public final class DirectoryRepository implements Repository {
         for (Path at = folder; !at.equals(root); at = Objects.requireNonNull(at.getParent())) {
             files.syncDirectory(Objects.requireNonNull(at.getParent()));
         }
-        if (durable.size() > 100) {
+        if (durable.size() > 2_000) {
             durable.clear();
         }
         durable.add(folder);
@@ -243,10 +244,19 @@ public final class DirectoryRepository implements Repository {
     /** Also removes the empty folders of the log archive. */
     @Override
     public void removeLeftovers(Instant before) throws IOException {
-        for (String folder : folders("")) {
+        removeLeftovers("", before);
+        for (String shard : folders(ShardFolder.FOLDER)) {
+            if (ShardFolder.isShard(shard)) {
+                removeLeftovers(ShardFolder.FOLDER + "/" + shard, before);
+            }
+        }
+    }
+
+    private void removeLeftovers(String group, Instant before) throws IOException {
+        for (String folder : folders(group)) {
             if (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, LOCKS, DAMAGED)
                     .contains(folder)) {
-                removeLeftovers(root.resolve(folder), Times.micros(before));
+                removeLeftovers(root.resolve(group).resolve(folder), Times.micros(before));
             }
         }
     }

@@ -12,6 +12,7 @@ import dev.varve.backup.format.ObjectInput;
 import dev.varve.backup.format.ObjectOutput;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.storage.format.UnsupportedVersionException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -31,7 +32,10 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** A repository whose format and key have been checked. Reads and writes the contents of its objects. Thread-safe. */
+/**
+ * A repository whose format and key have been checked. Reads and writes the contents of the objects of one group: of
+ * the root, unless {@link #shard} has chosen another one. Thread-safe.
+ */
 public final class OpenRepository {
 
     private static final int GET_ATTEMPTS = 3;
@@ -40,7 +44,10 @@ public final class OpenRepository {
     private final String id;
     private final @Nullable ObjectCipher cipher;
 
-    private OpenRepository(Repository repository, String id, @Nullable ObjectCipher cipher) {
+    private final int shard;
+
+    private OpenRepository(Repository repository, String id, @Nullable ObjectCipher cipher, int shard) {
+        this.shard = shard;
         this.repository = repository;
         this.id = id;
         this.cipher = cipher;
@@ -76,7 +83,7 @@ public final class OpenRepository {
             throw new BackupException(repository.location() + " has backups, but the object " + Marker.OBJECT
                     + " is missing. Copy it back from another copy of this repository.");
         }
-        OpenRepository open = new OpenRepository(repository, marker.id(), cipher);
+        OpenRepository open = new OpenRepository(repository, marker.id(), cipher, 0);
         open.checkKey(marker);
         return open;
     }
@@ -126,7 +133,7 @@ public final class OpenRepository {
             return;
         }
         throw new BackupException(repository.location()
-                + (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER)
+                + (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, ShardFolder.FOLDER)
                                 .containsAll(names)
                         ? " has remains of a repository, but no " + Marker.OBJECT + ". Empty it completely, or name"
                         : " is not a repository, and is not empty. Name")
@@ -178,7 +185,26 @@ public final class OpenRepository {
 
     /** The stored objects, for listing and deleting. */
     public Repository objects() {
-        return repository;
+        return shard == 0 ? repository : new ShardObjects(repository, shard);
+    }
+
+    /** Returns the same repository for the objects of a shard, or of the root for 0. */
+    public OpenRepository shard(int other) {
+        return other == shard ? this : new OpenRepository(repository, id, cipher, other);
+    }
+
+    /** The shard whose objects these are; 0 for the root. */
+    public int shard() {
+        return shard;
+    }
+
+    /** Lists the shards that have a folder, in ascending order. */
+    public List<Integer> shards() throws IOException {
+        return repository.folders(ShardFolder.FOLDER).stream()
+                .filter(ShardFolder::isShard)
+                .map(Integer::valueOf)
+                .sorted()
+                .toList();
     }
 
     /** The random id of the repository. */
@@ -209,7 +235,8 @@ public final class OpenRepository {
      * Stores an object: compressed, with checksums, and encrypted if the repository is. Reads the marker first, since
      * the object would be lost in an emptied place, and would count as damaged in another repository.
      */
-    public void write(String name, Repository.Contents contents) throws IOException {
+    public void write(String object, Repository.Contents contents) throws IOException {
+        String name = ShardFolder.path(shard, object);
         requireExists();
         repository.put(name, out -> {
             if (cipher == null) {
@@ -233,7 +260,8 @@ public final class OpenRepository {
      *
      * @throws DamagedObjectException from this method or a read, if the object is missing or damaged
      */
-    public InputStream read(String name) throws IOException {
+    public InputStream read(String object) throws IOException {
+        String name = ShardFolder.path(shard, object);
         InputStream stored = get(repository, name);
         if (stored == null) {
             throw DamagedObjectException.missing(name);
@@ -249,7 +277,7 @@ public final class OpenRepository {
 
     /** Lists the names of the backups, ordered by the times in them. */
     public List<BackupName> backupNames() throws IOException {
-        return repository.list(BackupName.FOLDER).stream()
+        return objects().list(BackupName.FOLDER).stream()
                 .map(object -> BackupName.parse(object.simpleName()))
                 .filter(Objects::nonNull)
                 .sorted()
@@ -259,7 +287,7 @@ public final class OpenRepository {
     /** Lists the stored files with their stored sizes in bytes. */
     public Map<BackupFile, Long> files() throws IOException {
         Map<BackupFile, Long> files = new HashMap<>();
-        for (Repository.Listed object : repository.list(BackupFile.FOLDER)) {
+        for (Repository.Listed object : objects().list(BackupFile.FOLDER)) {
             BackupFile file = BackupFile.parse(object.name());
             if (file != null) {
                 files.put(file, object.sizeBytes());
@@ -272,6 +300,8 @@ public final class OpenRepository {
     public Description description(BackupName name) throws IOException {
         try (InputStream in = read(name.object())) {
             return Description.read(name, in);
+        } catch (DamagedObjectException e) {
+            throw e.in(shard);
         }
     }
 
@@ -279,6 +309,8 @@ public final class OpenRepository {
     public Piece piece(PieceName name) throws IOException {
         try (InputStream in = read(name.object())) {
             return Piece.read(name, in);
+        } catch (DamagedObjectException e) {
+            throw e.in(shard);
         }
     }
 

@@ -32,7 +32,10 @@ class PeriodChartTest {
                         new EntryMark(1, 1, 1),
                         1,
                         1,
-                        1))
+                        1,
+                        1,
+                        Backup.NO_PARENT,
+                        null))
                 .toList();
         PieceName last = new PieceName(backups.getFirst().name(), 2, 2, 9, 9, hour(end), 0);
         return new Period(backups, List.of(new PieceGroup(2, last, 1, 1)));
