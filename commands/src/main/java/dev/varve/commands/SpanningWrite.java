@@ -138,7 +138,7 @@ final class SpanningWrite implements Role {
                 if (leavesHome) {
                     steps.waiting().dequeue(pending);
                 }
-                pending.waitsFor(WaitObserver.Wait.KEY);
+                pending.waitsFor(WaitObserver.Wait.LOCK);
             });
         }
 
@@ -171,6 +171,7 @@ final class SpanningWrite implements Role {
         if (now == null) {
             lock();
         } else if (now.state == State.LOCKING) {
+            pending.waitsFor(WaitObserver.Wait.LOCK);
             steps.later(Objects.requireNonNull(now.entered));
         } else if (now.state == State.LOCKED) {
             run(now);
@@ -195,10 +196,12 @@ final class SpanningWrite implements Role {
         steps.waiting().enqueue(pending);
         Attempt next = new Attempt(keys.size());
         attempt = next;
+        pending.waitsFor(WaitObserver.Wait.LOCK);
         steps.later(() -> {
             next.noteStep();
             next.locks.lock(keys, ranges, next.then(() -> {
                 next.state = State.LOCKED;
+                pending.waitsFor(null);
                 steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
             }));
             next.noteStep();
@@ -304,6 +307,7 @@ final class SpanningWrite implements Role {
     /** Answers a command that writes nothing, if all its locks are still valid. */
     private void confirm(Attempt now) {
         now.state = State.VOTING;
+        pending.waitsFor(WaitObserver.Wait.LOCK);
         steps.later(() -> now.locks.confirm(now.then(() -> {
             Run run = now.run();
             if (isValid(run)) {
@@ -321,12 +325,14 @@ final class SpanningWrite implements Role {
     private void prepare(Attempt now) {
         if (!steps.refuses(pending, steps.logExpiries(now.run().prior.expiries))) {
             now.state = State.VOTING;
+            pending.waitsFor(WaitObserver.Wait.PREPARE);
             Slices slices = Objects.requireNonNull(now.slices);
             steps.later(() -> now.locks.prepare(slices::of, now.then(() -> decide(now, slices))));
         }
     }
 
     private void decide(Attempt now, Slices slices) {
+        pending.waitsFor(null);
         if (!isValid(now.run())) {
             repeat(null);
             return;

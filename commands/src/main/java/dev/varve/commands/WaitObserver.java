@@ -16,6 +16,10 @@ public interface WaitObserver {
     enum Wait {
         /** Earlier commands that use one of its keys. */
         KEY,
+        /** The locks of a spanning write, or their confirmation. */
+        LOCK,
+        /** The prepared rows of its participants. */
+        PREPARE,
         /** Memory for its values. */
         MEMORY
     }

@@ -131,6 +131,32 @@ class SpanningWriteTest {
     }
 
     @Test
+    void theSenderLearnsWhenItsWriteLocksAndPrepares() {
+        List<String> waits = new ArrayList<>();
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void began(Wait wait) {
+                waits.add("+" + wait);
+            }
+
+            @Override
+            public void ended(Wait wait) {
+                waits.add("-" + wait);
+            }
+        };
+        write(puts("a", "b").observedBy(observer));
+        assertThat(waits).isEmpty();
+
+        LockSet held = lock(List.of(bytes("z")), List.of());
+        Answer answer = send(puts("a", "z").observedBy(observer).command(Sender.ANONYMOUS));
+        cluster.runFor(200);
+        assertThat(waits).endsWith("+LOCK");
+        held.close();
+        await(answer);
+        assertThat(waits).containsExactly("+LOCK", "-LOCK", "+PREPARE", "-PREPARE");
+    }
+
+    @Test
     void aCommandWithinOneShardSendsNoMessage() {
         cluster.dropped = (shard, request) -> {
             throw new AssertionError(request);

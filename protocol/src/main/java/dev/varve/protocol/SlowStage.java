@@ -8,6 +8,8 @@ public enum SlowStage {
     MEMORY("waiting for memory"),
     LEADER("waiting for the leader"),
     KEY("waiting for other writes of the key"),
+    LOCK("waiting for locks in shards"),
+    PREPARE("waiting for other shards to prepare"),
     DISK("waiting for the disk"),
     REPLICAS("waiting for replicas"),
     PACING("write pacing"),

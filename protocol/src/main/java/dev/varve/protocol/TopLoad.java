@@ -3,6 +3,7 @@ package dev.varve.protocol;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The busiest keys, prefixes, users and clients of a node: its report in the answer of {@value Routes#TOP}. The numbers
@@ -81,12 +82,40 @@ public record TopLoad(List<Window> windows) {
     }
 
     /**
+     * The load of the requests whose first key lies in a shard.
+     *
+     * @param middle a key at which a split divides these requests about in half. Null if there are too few samples, or
+     *     if one key or kept prefix takes most of them
+     */
+    public record Shard(int id, Load load, @Nullable ShownKey middle) {
+
+        private Shard shownIf(Predicate<byte[]> readable) {
+            return new Shard(id, load, middle == null ? null : middle.shownIf(readable));
+        }
+
+        private void write(JsonWriter json) {
+            json.number("id", id);
+            load.write(json);
+            json.object("middle", middle, (key, fields) -> key.write("key", fields));
+        }
+
+        private static Shard read(JsonFields json) {
+            return new Shard(
+                    (int) json.number("id"),
+                    Load.read(json),
+                    json.optionalObject("middle", fields -> ShownKey.read("key", fields)));
+        }
+    }
+
+    /**
      * The load of a period. Each list has the leaders by each of the four numbers of a {@link Load}, and is sorted by
      * requests. Sort it again to rank it by another number.
      *
      * @param seconds the nominal length: 10 or 300
      * @param coveredMillis the time that the numbers cover. Divide by it to get rates
      * @param total all requests, also those that are in no list
+     * @param shards the busiest shards, sorted by requests
+     * @param spanning the requests that name keys of several shards; null if the cluster has no shards
      */
     public record Window(
             int seconds,
@@ -95,18 +124,46 @@ public record TopLoad(List<Window> windows) {
             List<Entry> keys,
             List<Entry> prefixes,
             List<Entry> users,
-            List<Entry> clients) {
+            List<Entry> clients,
+            List<Shard> shards,
+            @Nullable Load spanning) {
 
         public Window {
             keys = List.copyOf(keys);
             prefixes = List.copyOf(prefixes);
             users = List.copyOf(users);
             clients = List.copyOf(clients);
+            shards = List.copyOf(shards);
+        }
+
+        /** Creates the window of a node without shards. */
+        public Window(
+                int seconds,
+                long coveredMillis,
+                Load total,
+                List<Entry> keys,
+                List<Entry> prefixes,
+                List<Entry> users,
+                List<Entry> clients) {
+            this(seconds, coveredMillis, total, keys, prefixes, users, clients, List.of(), null);
+        }
+
+        /** Turns a number of this window into a rate. */
+        public double perSecond(long amount) {
+            return amount / Math.max(1, coveredMillis / 1e3);
         }
 
         private Window shownIf(Predicate<byte[]> readable) {
             return new Window(
-                    seconds, coveredMillis, total, shown(keys, readable), shown(prefixes, readable), users, clients);
+                    seconds,
+                    coveredMillis,
+                    total,
+                    shown(keys, readable),
+                    shown(prefixes, readable),
+                    users,
+                    clients,
+                    shards.stream().map(shard -> shard.shownIf(readable)).toList(),
+                    spanning);
         }
 
         private static List<Entry> shown(List<Entry> entries, Predicate<byte[]> readable) {
@@ -124,6 +181,10 @@ public record TopLoad(List<Window> windows) {
             json.objects("prefixes", prefixes, Entry::write);
             json.objects("users", users, Entry::write);
             json.objects("clients", clients, Entry::write);
+            if (spanning != null) {
+                json.objects("shards", shards, Shard::write);
+                json.object("spanning", spanning, Load::write);
+            }
         }
 
         private static Window read(JsonFields json) {
@@ -134,8 +195,18 @@ public record TopLoad(List<Window> windows) {
                     json.objects("keys", Entry::read),
                     json.objects("prefixes", Entry::read),
                     json.objects("users", Entry::read),
-                    json.objects("clients", Entry::read));
+                    json.objects("clients", Entry::read),
+                    json.objects("shards", Shard::read),
+                    json.optionalObject("spanning", Load::read));
         }
+    }
+
+    /** Returns the windows of one length in the reports of some nodes. */
+    public static List<Window> windows(NodeReports<TopLoad> reports, int seconds) {
+        return reports.nodes().stream()
+                .flatMap(node -> node.report().windows.stream())
+                .filter(window -> window.seconds == seconds)
+                .toList();
     }
 
     /** Hides keys and prefixes; see {@link ShownKey#shownIf}. */

@@ -48,6 +48,22 @@ class ReportRecordsTest {
         return new TopLoad(List.of(new TopLoad.Window(10, 9_000, load, entries, entries, names, names)));
     }
 
+    private static TopLoad topOfShards(ShownKey middle) {
+        Load load = new Load(1, 2, 3, 4);
+        List<TopLoad.Shard> shards = List.of(new TopLoad.Shard(2, load, middle), new TopLoad.Shard(1, load, null));
+        List<TopLoad.Entry> none = List.of();
+        return new TopLoad(List.of(new TopLoad.Window(10, 9_000, load, none, none, none, none, shards, Load.NONE)));
+    }
+
+    @Test
+    void onlyItsReadersSeeTheMiddleOfAShard() {
+        TopLoad own = topOfShards(ShownKey.of("m/own"));
+        assertThat(own.shownIf(ReportRecordsTest::isOwn)).isEqualTo(own);
+        assertThat(topOfShards(ShownKey.of("a")).shownIf(ReportRecordsTest::isOwn))
+                .isEqualTo(topOfShards(ShownKey.HIDDEN));
+        assertThat(TopLoad.FORM.toJson(NodeReports.of("n", top(KEYS)))).doesNotContain("shards", "spanning");
+    }
+
     @Test
     void reportsAreReadAsTheyWereWritten() {
         History.Series series = new History.Series("reads", "1/s", new double[] {Double.NaN, 0.25});
@@ -60,6 +76,7 @@ class ReportRecordsTest {
                         Stream.concat(KEYS.stream().map(ReportRecordsTest::slow), Stream.of(slow(null)))
                                 .toList()));
         assertReadAsWritten(TopLoad.FORM, top(KEYS));
+        KEYS.forEach(middle -> assertReadAsWritten(TopLoad.FORM, topOfShards(middle)));
         List<SpaceUsage.Child> children = List.of(
                 new SpaceUsage.Child(KEYS.get(0), true, 1, 2, true),
                 new SpaceUsage.Child(KEYS.get(3), true, 3, 4, false),

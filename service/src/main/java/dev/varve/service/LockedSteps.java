@@ -45,6 +45,7 @@ final class LockedSteps {
 
     /** Like {@link ReadPool#run}, for a step that ends in one turn. */
     void run(ReadPool.Step step) {
+        reading.waitsFor(ReadRequest.Wait.LOCK);
         lock(step, reading.suspend());
     }
 

@@ -12,6 +12,8 @@ public interface ReadRequest {
     enum Wait {
         /** Keys or values that are not in memory. */
         DISK,
+        /** Locks in shards, or the end of a spanning write that has its keys. */
+        LOCK,
         /** A revision that this node has not applied yet. */
         REVISION
     }

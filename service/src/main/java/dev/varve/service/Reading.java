@@ -384,6 +384,7 @@ final class Reading implements ReadRequest {
             then.run();
             return;
         }
+        request.waitsFor(ReadRequest.Wait.LOCK);
         await(
                 done -> {
                     AtomicBoolean ended = new AtomicBoolean();

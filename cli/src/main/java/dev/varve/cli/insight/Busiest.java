@@ -8,10 +8,24 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** The load of all nodes together, as rates. Each list has the busiest entry first. */
-record Busiest(Rates total, List<Row> keys, List<Row> prefixes, List<Row> users, List<Row> clients) {
+/**
+ * The load of all nodes together, as rates. Each list has the busiest entry first.
+ *
+ * @param spanning null if the cluster has no shards
+ */
+record Busiest(
+        Rates total,
+        List<Row> keys,
+        List<Row> prefixes,
+        List<Row> users,
+        List<Row> clients,
+        List<Shard> shards,
+        @Nullable Rates spanning) {
 
     /** The number by which entries are ranked. */
     enum Rank {
@@ -27,12 +41,11 @@ record Busiest(Rates total, List<Row> keys, List<Row> prefixes, List<Row> users,
     record Rates(double reads, double writes, double readBytes, double writtenBytes) {
 
         private static Rates of(TopLoad.Load load, TopLoad.Window window) {
-            double seconds = Math.max(1, window.coveredMillis() / 1e3);
             return new Rates(
-                    load.reads() / seconds,
-                    load.writes() / seconds,
-                    load.readBytes() / seconds,
-                    load.writtenBytes() / seconds);
+                    window.perSecond(load.reads()),
+                    window.perSecond(load.writes()),
+                    window.perSecond(load.readBytes()),
+                    window.perSecond(load.writtenBytes()));
         }
 
         private Rates plus(Rates other) {
@@ -47,12 +60,12 @@ record Busiest(Rates total, List<Row> keys, List<Row> prefixes, List<Row> users,
     /** The load of a key, a prefix, a user or a client address. */
     record Row(ShownKey name, Rates rates) {}
 
+    /** @param middle the key that halves its requests, or null */
+    record Shard(int id, Rates rates, @Nullable ShownKey middle) {}
+
     /** Adds up the windows of this length. */
     static Busiest of(NodeReports<TopLoad> reports, int seconds, Rank rank) {
-        List<TopLoad.Window> windows = reports.nodes().stream()
-                .flatMap(node -> node.report().windows().stream())
-                .filter(window -> window.seconds() == seconds)
-                .toList();
+        List<TopLoad.Window> windows = TopLoad.windows(reports, seconds);
         return new Busiest(
                 windows.stream()
                         .map(window -> Rates.of(window.total(), window))
@@ -60,7 +73,26 @@ record Busiest(Rates total, List<Row> keys, List<Row> prefixes, List<Row> users,
                 merge(windows, TopLoad.Window::keys, rank),
                 merge(windows, TopLoad.Window::prefixes, rank),
                 merge(windows, TopLoad.Window::users, rank),
-                merge(windows, TopLoad.Window::clients, rank));
+                merge(windows, TopLoad.Window::clients, rank),
+                shards(windows, rank),
+                windows.stream()
+                        .flatMap(window -> Stream.ofNullable(window.spanning()).map(load -> Rates.of(load, window)))
+                        .reduce(Rates::plus)
+                        .orElse(null));
+    }
+
+    /** A shard gets the middle from the node that has most of its requests. */
+    private static List<Shard> shards(List<TopLoad.Window> windows, Rank rank) {
+        Map<Integer, Shard> sums = new TreeMap<>();
+        windows.stream()
+                .flatMap(window -> window.shards().stream()
+                        .map(shard -> new Shard(shard.id(), Rates.of(shard.load(), window), shard.middle())))
+                .sorted(Comparator.comparingDouble(shard -> -Rank.REQUESTS.of(shard.rates)))
+                .forEach(shard -> sums.merge(
+                        shard.id, shard, (sum, next) -> new Shard(sum.id, sum.rates.plus(next.rates), sum.middle)));
+        return sums.values().stream()
+                .sorted(Comparator.comparingDouble(shard -> -rank.of(shard.rates)))
+                .toList();
     }
 
     private static List<Row> merge(
@@ -84,6 +116,10 @@ record Busiest(Rates total, List<Row> keys, List<Row> prefixes, List<Row> users,
 
     /** Returns the part of the whole load. An estimate from samples can exceed the total, so the part is capped. */
     double share(Row row, Rank rank) {
-        return Math.min(1, rank.of(row.rates()) / rank.of(total));
+        return share(row.rates(), rank);
+    }
+
+    double share(Rates rates, Rank rank) {
+        return Math.min(1, rank.of(rates) / rank.of(total));
     }
 }

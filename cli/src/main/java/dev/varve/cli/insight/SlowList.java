@@ -94,6 +94,10 @@ final class SlowList {
                 "There was an election, or a follower waited for the leader's answer: see the leader's slow requests,"
                         + " and the fsync times in 'varve top'.";
             case "key" -> "Many clients write one key: 'varve top' names the busiest keys and users.";
+            case "lock" ->
+                "Commands across shards compete for keys, or a shard is slow: see 'varve top' and 'varve doctor'.";
+            case "prepare" ->
+                "Writes across shards wait for a commit in each one: 'varve top' shows the fsync time of each node.";
             case "disk" -> "'varve top' shows the fsync time of each node.";
             case "replicas" -> "'varve top' shows the fsync time and the lag of each node.";
             case "pacing" -> "Writes arrive faster than the server can merge them: 'varve top' names the writers.";

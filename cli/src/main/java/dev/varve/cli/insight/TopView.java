@@ -25,6 +25,7 @@ record TopView(Busiest.Rank rank, int seconds) {
 
     private static final int REPORT_BUSIEST = 25;
     private static final int REPORT_SLOW = 5;
+    private static final int REPORT_SHARDS = 10;
 
     /** Keys with a smaller share of the load are not listed. They would round to less than 1 %. */
     private static final double KEY_SHARE_MIN = 0.005;
@@ -66,6 +67,7 @@ record TopView(Busiest.Rank rank, int seconds) {
         lines.addAll(health(snapshot, REPORT_COLUMNS, Integer.MAX_VALUE));
         lines.add(Line.EMPTY);
         lines.addAll(nodes(snapshot, Integer.MAX_VALUE));
+        lines.addAll(shards(snapshot, REPORT_SHARDS));
         lines.add(Line.EMPTY);
         lines.addAll(busiest(snapshot, REPORT_BUSIEST));
         lines.add(Line.EMPTY);
@@ -89,6 +91,7 @@ record TopView(Busiest.Rank rank, int seconds) {
                                 .toList());
         lines.add(Line.EMPTY);
         lines.addAll(nodes(snapshot, columns));
+        lines.addAll(shards(snapshot, Math.clamp((rows - lines.size() - FRAME_ROWS) / 4, 1, REPORT_SHARDS)));
         int free = Math.max(0, rows - lines.size() - FRAME_ROWS);
         int slowRows = Math.min(SlowList.merge(snapshot.slow()).size(), Math.max(1, free / 3));
         lines.add(Line.EMPTY);
@@ -181,6 +184,41 @@ record TopView(Busiest.Rank rank, int seconds) {
         return titled(table.lines(columns));
     }
 
+    /** Returns no lines without shards, or without load. */
+    private List<Line> shards(Snapshot snapshot, int rows) {
+        Busiest busiest = Busiest.of(snapshot.load(), seconds, rank);
+        Busiest.Rates spanning = busiest.spanning();
+        if (spanning == null || busiest.shards().isEmpty()) {
+            return List.of();
+        }
+        Table table = loadTable("SHARD").texts("MIDDLE OF THE LOAD");
+        for (Busiest.Shard shard : busiest.shards().stream().limit(rows).toList()) {
+            String middle = shard.middle() == null ? Figures.UNKNOWN : Figures.key(shard.middle());
+            addLoad(table, Integer.toString(shard.id()), busiest, shard.rates(), middle);
+        }
+        addLoad(table, "spanning", busiest, spanning, "");
+        List<Line> lines = titled(table.lines());
+        lines.addFirst(Line.EMPTY);
+        return lines;
+    }
+
+    private Table loadTable(String first) {
+        boolean bytes = rank == Busiest.Rank.BYTES;
+        return new Table()
+                .texts(first)
+                .numbers("SHARE", bytes ? "READ/S" : "READS/S", bytes ? "WRITTEN/S" : "WRITES/S");
+    }
+
+    private void addLoad(Table table, String first, Busiest busiest, Busiest.Rates rates, String last) {
+        boolean bytes = rank == Busiest.Rank.BYTES;
+        table.add(
+                first,
+                Figures.percent(busiest.share(rates, rank)),
+                bytes ? Figures.bytes(rates.readBytes()) : Figures.rate(rates.reads()),
+                bytes ? Figures.bytes(rates.writtenBytes()) : Figures.rate(rates.writes()),
+                last);
+    }
+
     private List<Line> busiest(Snapshot snapshot, int rows) {
         Busiest busiest = Busiest.of(snapshot.load(), seconds, rank);
         List<Busiest.Row> keys = busiest.keys().stream()
@@ -191,21 +229,11 @@ record TopView(Busiest.Rank rank, int seconds) {
             return List.of(new Line("No load was sampled in the last " + period() + ".", Style.PLAIN));
         }
         int[] counts = shareRows(lists, keys.isEmpty() ? Math.max(1, rows - 1) : rows);
-        boolean bytes = rank == Busiest.Rank.BYTES;
-        Table table = new Table()
-                .texts("BUSIEST")
-                .numbers("SHARE", bytes ? "READ/S" : "READS/S", bytes ? "WRITTEN/S" : "WRITES/S")
-                .texts("BY " + rank + ", LAST " + (seconds == SHORT ? "10 S" : "5 MIN"));
+        Table table = loadTable("BUSIEST").texts("BY " + rank + ", LAST " + (seconds == SHORT ? "10 S" : "5 MIN"));
         for (int kind = 0; kind < lists.size(); kind++) {
             for (int i = 0; i < counts[kind]; i++) {
                 Busiest.Row row = lists.get(kind).get(i);
-                Busiest.Rates rates = row.rates();
-                table.add(
-                        KINDS.get(kind),
-                        Figures.percent(busiest.share(row, rank)),
-                        bytes ? Figures.bytes(rates.readBytes()) : Figures.rate(rates.reads()),
-                        bytes ? Figures.bytes(rates.writtenBytes()) : Figures.rate(rates.writes()),
-                        Figures.key(row.name()));
+                addLoad(table, KINDS.get(kind), busiest, row.rates(), Figures.key(row.name()));
             }
         }
         List<Line> lines = titled(table.lines());

@@ -43,6 +43,9 @@ final class Scene {
     /** False to spread these writes over many keys of their prefix, so that no key stands out. */
     boolean hasBusyKeys = true;
 
+    /** Not empty if the cluster has shards. Each node reports them. */
+    List<TopLoad.Shard> shards = List.of();
+
     double errors;
     List<NodeReports.Missing> missing = List.of();
 
@@ -122,9 +125,10 @@ final class Scene {
             users.add(entry("import", new TopLoad.Load(0, otherWrites, 0, 0)));
         }
         List<TopLoad.Entry> clients = List.of(entry("10.0.0.7", hot));
+        TopLoad.Load spanning = shards.isEmpty() ? null : new TopLoad.Load(0, 1_500, 0, 0);
         return new TopLoad(List.of(
-                new TopLoad.Window(10, 10_000, total, keys, prefixes, users, clients),
-                new TopLoad.Window(300, 300_000, total, keys, prefixes, users, clients)));
+                new TopLoad.Window(10, 10_000, total, keys, prefixes, users, clients, shards, spanning),
+                new TopLoad.Window(300, 300_000, total, keys, prefixes, users, clients, shards, spanning)));
     }
 
     private TopLoad.Entry entry(String name, TopLoad.Load load) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.TopLoad;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -36,6 +37,23 @@ class TopViewTest {
     void theLoadCanBeRankedByBytesAndOverFiveMinutes() {
         assertThat(screen(VIEW.withOtherRank())).containsPattern("LAST 10 S\nkey +50% +4.3 MiB +0 B +images/logo.png");
         assertThat(screen(VIEW.withOtherPeriod())).containsPattern("LAST 5 MIN\nkey +80% +0 +120 +shop/counter");
+    }
+
+    @Test
+    void theShardsOfAllNodesAreAddedUp() {
+        assertThat(screen(VIEW)).doesNotContain("SHARD", "spanning");
+        scene.shards = List.of(
+                new TopLoad.Shard(1, new TopLoad.Load(3_000, 0, 30_000_000, 0), null),
+                new TopLoad.Shard(2, new TopLoad.Load(0, 12_000, 0, 240_000), ShownKey.of("shop/m")));
+
+        assertThat(String.join("\n", VIEW.report(scene.snapshot()))).contains("""
+                SHARD     SHARE  READS/S  WRITES/S  MIDDLE OF THE LOAD
+                2           80%        0     3,600  shop/m
+                1           20%      900         0  -
+                spanning    10%        0       450
+                """);
+        assertThat(screen(VIEW)).contains("shop/m\n", "\nspanning ", "\nkey ", "SLOW");
+        assertThat(screen(VIEW.withOtherRank())).containsPattern("THE LOAD\n1 +99% +8.6 MiB ");
     }
 
     @Test
@@ -74,6 +92,7 @@ class TopViewTest {
     void everySizeIsFilledExactlyAndGetsNoControlCharacter() {
         scene.suffix = Scene.CONTROLS + "漢字😀e\u0301".repeat(20);
         scene.hotKey = ShownKey.of(scene.suffix);
+        scene.shards = List.of(new TopLoad.Shard(1, new TopLoad.Load(1, 0, 0, 0), scene.hotKey));
         scene.findings.add(new Finding("x", Finding.Severity.ERROR, null, scene.suffix, scene.suffix));
         for (int nodes : new int[] {1, 30}) {
             scene.nodes = nodes;

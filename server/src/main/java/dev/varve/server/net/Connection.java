@@ -211,7 +211,12 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** See {@link ReadRequest#waitsFor}. */
     public final void waitsFor(ReadRequest.Wait wait) {
-        waits.mark(wait == ReadRequest.Wait.DISK ? ClientWaits.Mark.COLD_READ : ClientWaits.Mark.REVISION);
+        waits.mark(
+                switch (wait) {
+                    case DISK -> ClientWaits.Mark.COLD_READ;
+                    case LOCK -> ClientWaits.Mark.LOCKED_READ;
+                    case REVISION -> ClientWaits.Mark.REVISION;
+                });
     }
 
     /** Returns the size of a request. */

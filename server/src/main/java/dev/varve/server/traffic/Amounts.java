@@ -42,6 +42,10 @@ final class Amounts {
         return values[measure];
     }
 
+    double requests() {
+        return values[0] + values[1];
+    }
+
     void add(Amounts other) {
         for (int i = 0; i < MEASURES; i++) {
             values[i] += other.values[i];
@@ -57,7 +61,7 @@ final class Amounts {
      */
     @Nullable
     Amounts reliable() {
-        if (Math.sqrt(variance) <= ERROR_MAX * (values[0] + values[1])) {
+        if (Math.sqrt(variance) <= ERROR_MAX * requests()) {
             return this;
         }
         if (sampled[0] + sampled[1] < SAMPLES_MIN) {

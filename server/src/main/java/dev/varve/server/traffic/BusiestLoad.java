@@ -1,19 +1,22 @@
 package dev.varve.server.traffic;
 
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
 import dev.varve.redis.Database;
 import dev.varve.server.traffic.LoadWindow.Dimension;
+import dev.varve.sharding.catalogue.ShardMap;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** The busiest keys, prefixes, users and clients of a node. The keys are not hidden yet. Thread-safe. */
+/** The busiest keys, prefixes, users, clients and shards of a node. The keys are not hidden yet. Thread-safe. */
 public final class BusiestLoad {
 
     /** Of a request with more keys, about so many are sampled. */
@@ -24,6 +27,7 @@ public final class BusiestLoad {
     private final LongSupplier ticker;
     private final long startNanos;
     private final RandomGenerator random;
+    private final Supplier<ShardMap> shards;
     private final LoadWindow recent = new LoadWindow(10);
     private final LoadWindow longer = new LoadWindow(300);
 
@@ -36,10 +40,11 @@ public final class BusiestLoad {
         }
     }
 
-    BusiestLoad(LongSupplier ticker, RandomGenerator random) {
+    BusiestLoad(LongSupplier ticker, RandomGenerator random, Supplier<ShardMap> shards) {
         this.ticker = ticker;
         this.startNanos = ticker.getAsLong();
         this.random = random;
+        this.shards = shards;
     }
 
     /** Adds a sample that stands for so many requests. */
@@ -67,6 +72,17 @@ public final class BusiestLoad {
         } else if (!request.keys().isEmpty()) {
             addKeys(request.keys(), writes, bytes, weight, slices);
         }
+        ShardMap map = shards.get();
+        if (map.isSharded() && !request.keys().isEmpty()) {
+            addToShard(map, request.keys(), whole, slices);
+        }
+    }
+
+    private void addToShard(ShardMap map, List<byte[]> keys, Amounts amounts, Slices slices) {
+        Descriptor home = map.shardWith(keys.getFirst()).descriptor();
+        boolean spans = !keys.stream().allMatch(home::has);
+        slices.recent.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
+        slices.longer.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
     }
 
     private static void addKey(byte[] key, Amounts amounts, Slices slices) {
@@ -117,6 +133,7 @@ public final class BusiestLoad {
 
     public synchronized TopLoad report() {
         long nanos = ticker.getAsLong() - startNanos;
-        return new TopLoad(List.of(recent.report(nanos), longer.report(nanos)));
+        ShardMap map = shards.get();
+        return new TopLoad(List.of(recent.report(nanos, map), longer.report(nanos, map)));
     }
 }

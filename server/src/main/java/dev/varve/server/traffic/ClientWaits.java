@@ -27,6 +27,8 @@ public final class ClientWaits implements WaitObserver {
         /** For memory for the values or the replies of submitted requests. */
         RESULT_MEMORY,
         KEY,
+        LOCK,
+        PREPARE,
         /** Of a write, for a key that is not in memory. */
         COLD_WRITE,
         /** While the socket takes no more answers. */
@@ -37,6 +39,7 @@ public final class ClientWaits implements WaitObserver {
     public enum Mark {
         WRITE,
         COLD_READ,
+        LOCKED_READ,
         REVISION
     }
 
@@ -50,6 +53,7 @@ public final class ClientWaits implements WaitObserver {
     // When the last answer with each mark was given.
     private long writeNanos;
     private long coldReadNanos;
+    private long lockedReadNanos;
     private long revisionNanos;
 
     public ClientWaits(LongSupplier ticker, long nowNanos, Executor eventLoop) {
@@ -57,6 +61,7 @@ public final class ClientWaits implements WaitObserver {
         this.eventLoop = eventLoop;
         this.writeNanos = nowNanos;
         this.coldReadNanos = nowNanos;
+        this.lockedReadNanos = nowNanos;
         this.revisionNanos = nowNanos;
     }
 
@@ -99,6 +104,8 @@ public final class ClientWaits implements WaitObserver {
     private static Kind kind(Wait wait) {
         return switch (wait) {
             case KEY -> Kind.KEY;
+            case LOCK -> Kind.LOCK;
+            case PREPARE -> Kind.PREPARE;
             case MEMORY -> Kind.RESULT_MEMORY;
         };
     }
@@ -122,6 +129,7 @@ public final class ClientWaits implements WaitObserver {
         if (fresh != 0) {
             writeNanos = (fresh & bit(Mark.WRITE)) == 0 ? writeNanos : nowNanos;
             coldReadNanos = (fresh & bit(Mark.COLD_READ)) == 0 ? coldReadNanos : nowNanos;
+            lockedReadNanos = (fresh & bit(Mark.LOCKED_READ)) == 0 ? lockedReadNanos : nowNanos;
             revisionNanos = (fresh & bit(Mark.REVISION)) == 0 ? revisionNanos : nowNanos;
             fresh = 0;
         }
@@ -132,6 +140,7 @@ public final class ClientWaits implements WaitObserver {
             case WRITE -> 1;
             case COLD_READ -> 2;
             case REVISION -> 4;
+            case LOCKED_READ -> 8;
         };
     }
 
@@ -140,6 +149,7 @@ public final class ClientWaits implements WaitObserver {
         long endNanos = switch (mark) {
             case WRITE -> writeNanos;
             case COLD_READ -> coldReadNanos;
+            case LOCKED_READ -> lockedReadNanos;
             case REVISION -> revisionNanos;
         };
         return Periods.of(fromNanos, endNanos);

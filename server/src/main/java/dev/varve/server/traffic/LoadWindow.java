@@ -2,6 +2,7 @@ package dev.varve.server.traffic;
 
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
+import dev.varve.sharding.catalogue.ShardMap;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -34,6 +35,7 @@ final class LoadWindow {
 
     /** The samples of one slice of time. */
     static final class Slice {
+        final ShardSamples shards = new ShardSamples();
         private final long number;
         private final Amounts total = new Amounts();
         private final FrequentItems[] sketches = new FrequentItems[Dimension.values().length];
@@ -78,10 +80,11 @@ final class LoadWindow {
         return slices.getLast();
     }
 
-    TopLoad.Window report(long nanos) {
+    TopLoad.Window report(long nanos, ShardMap map) {
         long covered = nanos - Math.max(0, slice(nanos).number - SLICES) * sliceNanos;
         Amounts total = new Amounts();
         slices.forEach(slice -> total.add(slice.total));
+        List<ShardSamples> shards = slices.stream().map(slice -> slice.shards).toList();
         return new TopLoad.Window(
                 seconds,
                 Math.max(1, TimeUnit.NANOSECONDS.toMillis(covered)),
@@ -89,7 +92,9 @@ final class LoadWindow {
                 leaders(Dimension.KEY),
                 leaders(Dimension.PREFIX),
                 leaders(Dimension.USER),
-                leaders(Dimension.CLIENT));
+                leaders(Dimension.CLIENT),
+                ShardSamples.busiest(shards, map),
+                map.isSharded() ? ShardSamples.spanning(shards) : null);
     }
 
     private List<TopLoad.Entry> leaders(Dimension dimension) {

@@ -44,8 +44,11 @@ final class Stages {
         assign(SlowStage.READING, client.during(Kind.READING, began, span.submittedNanos()));
         assign(SlowStage.MEMORY, client.during(Kind.RESULT_MEMORY, began, span.endNanos()));
         assign(SlowStage.KEY, client.during(Kind.KEY, began, span.endNanos()));
+        assign(SlowStage.LOCK, client.during(Kind.LOCK, began, span.endNanos()));
+        assign(SlowStage.PREPARE, client.during(Kind.PREPARE, began, span.endNanos()));
         assign(SlowStage.DISK, client.during(Kind.COLD_WRITE, began, span.endNanos()));
         assign(SlowStage.SENDING, client.during(Kind.SENDING, began, span.endNanos()));
+        assign(SlowStage.LOCK, client.since(Mark.LOCKED_READ, began));
     }
 
     private void assignNode(Span span, Access access, ClientWaits client, NodeWaits node) {

@@ -4,6 +4,7 @@ import dev.varve.replication.node.NodeWaits;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.ShardMap;
 import java.time.InstantSource;
 import java.util.SplittableRandom;
 import java.util.function.LongSupplier;
@@ -24,13 +25,18 @@ public final class Traffic {
 
     public Traffic(LongSupplier ticker, InstantSource wallClock) {
         this.slow = new SlowLog(wallClock);
-        this.busiest = new BusiestLoad(ticker, random.split());
+        this.busiest = new BusiestLoad(ticker, random.split(), this::shardMap);
         this.pauses = new GcPauses(GcPauses::jvmMillis);
     }
 
     /** Explains slow requests by the waits of this store from now on. */
     public void serve(ServedStore store) {
         served = store;
+    }
+
+    private ShardMap shardMap() {
+        ServedStore store = served;
+        return store == null ? ShardMap.UNSHARDED : Shards.of(store).map();
     }
 
     public SlowLog slow() {

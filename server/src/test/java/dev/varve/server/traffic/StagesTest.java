@@ -68,6 +68,19 @@ class StagesTest {
     }
 
     @Test
+    void locksAndPreparesAreNotTakenForTheWaitsOfTheHome() {
+        NodeWaits node =
+                new NodeWaits(Periods.NONE, Periods.NONE, new GroupWaits(Periods.NONE, during(0, 100), during(0, 100)));
+        client.add(ClientWaits.Kind.LOCK, 0, 30 * MILLI);
+        client.add(ClientWaits.Kind.PREPARE, 30 * MILLI, 80 * MILLI);
+        assertThat(stages(Access.WRITES, node)).isEqualTo("lock 30, prepare 50, replicas 20");
+
+        client.mark(ClientWaits.Mark.LOCKED_READ);
+        client.answered(100 * MILLI);
+        assertThat(stages(Access.READS, node)).isEqualTo("lock 50, prepare 50");
+    }
+
+    @Test
     void onlyPausesDuringTheRequestOverlap() {
         GcPauses pauses = new GcPauses(() -> pausedMillis);
         pauses.poll(0);
