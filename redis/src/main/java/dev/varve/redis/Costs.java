@@ -22,6 +22,11 @@ final class Costs {
         return bytes;
     }
 
+    /** Frees an array that was {@linkplain #keep kept}. */
+    static void drop(KeyView view, byte[] bytes) {
+        view.hold(-OVERHEAD_BYTES - (long) bytes.length);
+    }
+
     /** Counts one pass over so many bytes. */
     static void pass(KeyView view, long bytes) {
         view.spend((int) Math.min(Integer.MAX_VALUE / 2, 1 + bytes / STEP_BYTES));

@@ -22,6 +22,7 @@ public final class RedisCommands {
         add(SortedSetRanges.family());
         add(SortedSetCombinations.family());
         add(Sort.family());
+        add(GeoCommands.family());
         add(GeneralCommands.family());
         add(KeyCommands.family());
         add(KeySearch.family());

@@ -56,7 +56,8 @@ final class SortedSetCommands {
                 .read("zscan", -3, Keys.FIRST, (call, out) -> MemberScan.reply(call, out, KeyType.ZSET));
     }
 
-    private static void add(Call call, ReplyWriter out, boolean increments) {
+    /** Carries out {@code ZADD} or {@code ZINCRBY}. */
+    static void add(Call call, ReplyWriter out, boolean increments) {
         Set<Option> options = increments ? EnumSet.of(Option.INCR) : EnumSet.noneOf(Option.class);
         int first = 2;
         for (Option option; first < call.size() && (option = option(call, first)) != null; first++) {

@@ -76,6 +76,14 @@ final class GrowthRows {
             1 ZREMRANGEBYSCORE board $high $high | 1 ZREMRANGEBYLEX names [$name [$long | 1 ZRANK board m$most
             """;
 
+    private static final String PLACES = """
+            1 GEOADD map 10 10 a | 1 GEOPOS map a m$mid | 1 GEOHASH map a | 1 GEODIST map a m$mid
+            1 GEOSEARCH map FROMMEMBER m$mid BYRADIUS 5 km | 1 GEOSEARCH map FROMLONLAT 0.1 0.1 BYBOX 5 5 km ASC
+            N GEOSEARCH map FROMMEMBER a BYRADIUS 9000 km COUNT 3 | 1 GEORADIUS map 0 0 9000 km COUNT 3 ANY
+            1 GEOSEARCHSTORE small map FROMMEMBER m$mid BYRADIUS 5 km | 1 GEORADIUS_RO map 0.1 0.1 5 km
+            1 GEORADIUSBYMEMBER map m$mid 5 km STOREDIST small | 1 GEORADIUSBYMEMBER_RO map m$mid 5 km
+            """;
+
     private static final String STREAMS = """
             1 XLEN stream | 1 XRANGE stream $mid + COUNT 5 | 1 XREVRANGE stream $mid - COUNT 5 | N XRANGE stream - +
             1 XREAD COUNT 5 STREAMS stream $mid | 1 XADD stream * f v | 1 XADD stream MAXLEN ~ $most * f v
@@ -121,7 +129,7 @@ final class GrowthRows {
     private GrowthRows() {}
 
     static List<Row> all() {
-        return Stream.of(HASHES_AND_SETS, LISTS, SORTED_SETS, STREAMS, STRINGS, KEYS)
+        return Stream.of(HASHES_AND_SETS, LISTS, SORTED_SETS, PLACES, STREAMS, STRINGS, KEYS)
                 .flatMap(text -> Stream.of(text.strip().split(" \\| |\n")))
                 .map(row -> new Row(row.charAt(0), row.substring(2)))
                 .toList();

@@ -124,6 +124,7 @@ class GrowthTest {
         redis.call("LREM holes 0 hole");
         redis.fill("ZADD board", members, i -> i + " m" + i);
         redis.fill("ZADD names", members, i -> "0 " + name(i));
+        redis.fill("GEOADD map", members, i -> i % 300 / 20.0 + " " + Math.floor(i / 300.0) / 20 + " m" + i);
         for (int first = 1; first <= members; first += FEW) {
             redis.call(IntStream.range(first, first + FEW)
                     .mapToObj(id -> redis.operation("XADD stream " + id + " f v"))

@@ -17,10 +17,6 @@ final class UnknownCommands {
 
     static {
         add("Redis's format for dumps. Use COPY, or varve import redis://HOST", "dump restore restore-asking migrate");
-        add(
-                "geospatial indexes",
-                "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro"
-                        + " geosearch geosearchstore");
         add("swapping databases. Use MOVE or RENAME", "swapdb");
         add(
                 "the expiry of hash fields. Use EXPIRE on the key",

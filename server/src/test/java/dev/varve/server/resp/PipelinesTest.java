@@ -191,6 +191,17 @@ class PipelinesTest {
         assertThat(level()).isZero();
     }
 
+    @Test
+    void aNewerCommandNeedsItsLevelOnlyToWrite() throws Exception {
+        start(options -> options.maxLevel(ClusterLevel.REDIS));
+
+        List<String> replies = together("ZADD z 1 a", "GEOHASH z b", "GEOADD z 1 1 b", "ZADD z 2 c", "ZCARD z");
+
+        assertThat(replies.get(2)).startsWith("-ERR ").contains("level 8", "--max-level 5");
+        assertThat(replies).containsSubsequence(":1", "*1 $-1", ":1", ":2");
+        assertThat(level()).isEqualTo(ClusterLevel.REDIS);
+    }
+
     // ---- Databases ----
 
     @Test

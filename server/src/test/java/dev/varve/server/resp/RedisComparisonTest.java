@@ -78,6 +78,7 @@ class RedisComparisonTest {
         families.put("lists", RandomLists::new);
         families.put("sortedsets", RandomSortedSets::new);
         families.put("sorts", RandomSorts::new);
+        families.put("places", RandomPlaces::new);
         return families;
     }
 

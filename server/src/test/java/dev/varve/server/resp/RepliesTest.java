@@ -99,7 +99,8 @@ class RepliesTest {
             CLIENT TRACKING ON = -ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
             CLIENT SETINFO LIB-NAME jedis = +OK | CLIENT SETINFO LIB-VER 8 = +OK
-            GEOPOS map = -ERR unknown command 'GEOPOS', since Varve does not support geo...
+            GEOADD m 13.361389 38.115556 p 15.087269 37.502669 c = :2 | ZSCORE m p = $16 3479099956230698 | GEODIST m p c km = $8 166.2742 | GEOHASH m c = *1 $11 sqdtr74hyu0 | GEOSEARCH m FROMLONLAT 15 37 BYRADIUS 200 km COUNT 1 WITHDIST = *1 *2 $1 c $7 56.4413
+            SWAPDB 0 1 = -ERR unknown command 'SWAPDB', since Varve does not support swapping...
             EVAL return(redis.call('get','undeclared')) 0 = $-1
             """;
 

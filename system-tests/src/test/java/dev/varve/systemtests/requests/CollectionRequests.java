@@ -102,6 +102,17 @@ final class CollectionRequests {
             WRITE zremrangebyscore $key 0 1
             WRITE zremrangebylex $key - [a
             WRITE del $key $other
+            WRITE geoadd $key 10 10 a 10.1 10 b 11 11 $value
+            READ geopos $key a b
+            READ geohash $key a b
+            READ geodist $key a b km
+            READ geosearch $key fromlonlat 10 10 byradius 30000 km asc withcoord withdist
+            READ georadius_ro $key 10 10 30000 km
+            READ georadiusbymember_ro $key a 500 km
+            WRITE georadius $key 10 10 30000 km store $other
+            WRITE georadiusbymember $key a 500 km storedist $other
+            WRITE geosearchstore $other $key fromlonlat 10 10 bybox 50000 50000 km
+            WRITE del $key $other
             """;
 
     private CollectionRequests() {}

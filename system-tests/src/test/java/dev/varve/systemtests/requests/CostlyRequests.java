@@ -122,6 +122,11 @@ final class CostlyRequests {
             1 zmpop 1 $key min count 2000
             1 zremrangebyrank $key 0 -1
             1 zremrangebylex $key - +
+            2000 geoadd $key <10 10 $key>
+            2000 geopos $key <$key>
+            2000 geohash $key <$key>
+            1 georadiusbymember $key $first 1 km storedist $other
+            1 georadiusbymember_ro $key $first 1 km asc withcoord withdist
             1 xread count 2000 streams $key 0
             1 xread block 1000 streams $key $
             1 xreadgroup group 1 ann streams $key 0
@@ -170,6 +175,8 @@ final class CostlyRequests {
                 return STRING;
             } else if (name.matches("b?[lr](push|pop|move|mpop).*|l.*|sort.*")) {
                 return LIST;
+            } else if (name.startsWith("geo")) {
+                return SORTED_SET;
             }
             return switch (name.charAt(0)) {
                 case 'h' -> HASH;
@@ -307,6 +314,6 @@ final class CostlyRequests {
     }
 
     private static boolean isMember(Row row) {
-        return row.isFor("zadd") || row.isFor("sadd");
+        return row.isFor("zadd") || row.isFor("geoadd") || row.isFor("sadd");
     }
 }
