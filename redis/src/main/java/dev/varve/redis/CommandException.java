@@ -60,6 +60,12 @@ public final class CommandException extends RuntimeException {
                 + command.toUpperCase(Locale.ROOT) + " HELP.");
     }
 
+    /** Refuses a subcommand whose options are wrong. */
+    public static CommandException subcommandSyntax(Arguments arguments) {
+        return new CommandException("ERR unknown subcommand or wrong number of arguments for '" + arguments.shown(1)
+                + "'. Try " + arguments.text(0).toUpperCase(Locale.ROOT) + " HELP.");
+    }
+
     public static CommandException expireTime(String command) {
         return new CommandException("ERR invalid expire time in '" + command + "' command");
     }

@@ -61,7 +61,7 @@ final class GroupCommands {
                     throw new CommandException("ERR value for ENTRIESREAD must be positive or -1");
                 }
             } else {
-                throw Subcommands.syntax(call);
+                throw CommandException.subcommandSyntax(call);
             }
         }
         return new Options(makeStream, entriesRead);
@@ -92,7 +92,7 @@ final class GroupCommands {
             existing(stream);
         }
         if (call.size() > 8) {
-            throw Subcommands.syntax(call);
+            throw CommandException.subcommandSyntax(call);
         }
         StreamId lastId = stream == null ? StreamId.MIN : stream.lastId();
         StreamId id = call.is(4, "$") ? lastId : StreamArguments.id(call, 4);
@@ -109,7 +109,7 @@ final class GroupCommands {
         Options options = options(call, false);
         Group group = existingGroup(call, StreamArguments.stream(call, 2));
         if (call.size() > 7) {
-            throw Subcommands.syntax(call);
+            throw CommandException.subcommandSyntax(call);
         }
         StreamId id = call.is(4, "$") ? group.stream().lastId() : StreamArguments.idOrEnd(call, 4, 0);
         group.setPosition(id, options.entriesRead());

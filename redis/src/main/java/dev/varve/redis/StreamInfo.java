@@ -83,7 +83,7 @@ final class StreamInfo {
     private void stream() {
         boolean full = call.size() > 3;
         if (full && (!call.is(3, "FULL") || (call.size() != 4 && (call.size() != 6 || !call.is(4, "COUNT"))))) {
-            throw Subcommands.syntax(call);
+            throw CommandException.subcommandSyntax(call);
         }
         long given = call.size() == 6 ? call.number(5) : FULL_COUNT;
         long count = given < 0 ? FULL_COUNT : given == 0 ? Long.MAX_VALUE : given;

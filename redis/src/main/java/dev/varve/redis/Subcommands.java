@@ -38,12 +38,6 @@ final class Subcommands {
         throw CommandException.unknownSubcommand(call, command);
     }
 
-    /** Refuses a subcommand whose options are wrong. */
-    static CommandException syntax(Call call) {
-        return new CommandException("ERR unknown subcommand or wrong number of arguments for '" + call.shown(1)
-                + "'. Try " + call.text(0).toUpperCase(Locale.ROOT) + " HELP.");
-    }
-
     private void help(ReplyWriter out) {
         out.array(1 + 2 * all.size());
         out.simple(command.toUpperCase(Locale.ROOT) + " <subcommand> [<argument> ...]. Subcommands are:");

@@ -33,10 +33,11 @@ final class ScriptRun {
     private static final int LOG_LINES_MAX = 100;
 
     /** Commands of Redis that belong to a connection or a server, and so have no function on a view. */
-    private static final Set<String> NOT_ALLOWED = Set.of(("acl auth client cluster command config debug discard eval"
-                    + " eval_ro evalsha evalsha_ro exec fcall fcall_ro function hello lastsave module monitor multi"
-                    + " psubscribe pubsub punsubscribe quit readonly readwrite reset role script sentinel shutdown"
-                    + " slowlog ssubscribe subscribe sunsubscribe unsubscribe unwatch watch")
+    private static final Set<String> NOT_ALLOWED = Set.of(("acl asking auth bgrewriteaof bgsave client cluster command"
+                    + " config debug discard eval eval_ro evalsha evalsha_ro exec fcall fcall_ro function hello lastsave"
+                    + " latency module monitor multi psubscribe pubsub punsubscribe quit readonly readwrite reset role"
+                    + " save script sentinel shutdown slowlog ssubscribe subscribe sunsubscribe unsubscribe unwatch"
+                    + " waitaof watch")
             .split(" ", -1));
 
     private final Scripts scripts;

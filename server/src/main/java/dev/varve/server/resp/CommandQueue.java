@@ -24,7 +24,7 @@ final class CommandQueue {
     private static final long FREE_BYTES = 16 << 10;
 
     /** The memory for the reply to a command that describes the server. */
-    private static final long DESCRIPTION_BYTES = 16 << 10;
+    static final long DESCRIPTION_BYTES = 16 << 10;
 
     /** {@code EXEC} answers the commands that {@linkplain RespCommand#surveysServer survey the server} in one go. */
     private static final int SURVEYS_MAX = 100;

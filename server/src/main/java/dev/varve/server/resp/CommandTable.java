@@ -44,8 +44,9 @@ final class CommandTable {
                 ConnectionCommands::thisClient));
         // Server
         plan(
-                "command -1 0 0 0 slow,connection loading,stale count:2,docs:-2,info:-2,getkeys:-3",
-                ServerCommands::command);
+                "command -1 0 0 0 slow,connection loading,stale count:2,docs:-2,info:-2,getkeys:-3,"
+                        + "getkeysandflags:-3,list:-2",
+                CommandDescriptions::command);
         plan("config -2 0 0 0 slow - get:-3,set:-4,resetstat:2", Configuration::config);
         plan(
                 "sentinel -2 0 0 0 slow - get-master-addr-by-name:3,master:3,masters:2,sentinels:3,replicas:3,slaves:3,"
@@ -59,14 +60,27 @@ final class CommandTable {
         plan("role 1 0 0 0 admin,fast,dangerous noscript,loading,stale,fast", ServerCommands::role);
         add(RespCommand.of(
                 "wait 3 0 0 0 slow,connection noscript", ServerCommands::waitFor, ServerCommands::waitInTransaction));
+        add(RespCommand.of(
+                "waitaof 4 0 0 0 slow,connection noscript",
+                ServerCommands::waitFor,
+                ServerCommands::waitInTransaction));
+        String saves = " 0 0 0 admin,slow,dangerous admin,noscript";
+        plan("save 1" + saves, ServerCommands.save("OK"));
+        plan("bgsave -1" + saves, ServerCommands.save("Background saving started"));
+        plan("bgrewriteaof 1" + saves, ServerCommands.save("Background append only file rewriting started"));
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
         plan("slowlog -2 0 0 0 slow - get:-2,len:2,reset:2,help:2", SlowLogCommand::slowlog);
-        plan("acl -2 0 0 0 slow - whoami:2", ServerCommands::acl);
+        plan("latency -2 0 0 0 slow - latest:2,history:3,reset:-2,histogram:-2,graph:3,doctor:2", Diagnostics::latency);
+        add(RespCommand.of(
+                "acl -2 0 0 0 slow - whoami:2,cat:-2,users:2,list:2,getuser:3,setuser:-3,deluser:-3,genpass:-2,"
+                        + "dryrun:-4,load:2,save:2,log:-2",
+                AclCommand::acl,
+                AclCommand::inTransaction));
         plan("module -2 0 0 0 slow - list:2", ServerCommands::module);
-        List.of("acl", "client", "command", "config", "module").forEach(CommandTable::help);
         subcommands("xgroup", "create:-5,createconsumer:5,delconsumer:5,destroy:4,setid:-5,help:2");
         subcommands("xinfo", "consumers:4,groups:3,stream:-3,help:2");
-        subcommands("memory", "usage:-3,help:2");
+        subcommands("memory", "usage:-3");
+        subcommands("memory", "stats:2,doctor:2,malloc-stats:2,purge:2", Diagnostics::memory);
         subcommands("object", "encoding:3,refcount:3,idletime:3,freq:3,help:2");
 
         // Outside transactions these go through the keys in parts, and share the threads with other reads.
@@ -104,6 +118,8 @@ final class CommandTable {
                 ScriptCommands::script,
                 ScriptCommands::scriptInTransaction));
         plan("function -2 0 0 0 slow -", ScriptCommands::function);
+
+        Help.all().forEach((name, help) -> subcommands(name, "help:2", (connection, arguments) -> help));
     }
 
     /** Not shown to clients; see {@link RespCommand#isForeign}. */
@@ -139,9 +155,8 @@ final class CommandTable {
         add(Objects.requireNonNull(COMMANDS.get(name), name).withSubcommands(list));
     }
 
-    /** Adds the subcommand {@code HELP} to a command. */
-    private static void help(String name) {
-        add(Objects.requireNonNull(COMMANDS.get(name), name).withHelp(Help.of(name)));
+    private static void subcommands(String name, String list, RespCommand.Planner planner) {
+        add(Objects.requireNonNull(COMMANDS.get(name), name).withSubcommands(list, planner));
     }
 
     /** Adds the two commands that begin and end one kind of subscription. */

@@ -4,15 +4,25 @@ import dev.varve.redis.Plan;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
+import java.util.stream.Collectors;
 
 /** The subcommand {@code HELP} of commands on the connection and the server. Errors advise clients to send it. */
 final class Help {
 
-    private static final Map<String, String> TEXTS =
-            Map.of("acl", """
+    private static final Map<String, String> TEXTS = Map.of(
+            "acl", """
+            CAT [<category>]
+                List the categories, or the commands of one.
+            GETUSER <name>
+                Describe a user. Needs the right admin.
+            LIST
+                Describe all users, one in each line. Needs the right admin.
+            USERS
+                List the names of the users. Needs the right admin.
             WHOAMI
-                Show the user of this connection. 'varve user' shows and changes users.
+                Show the user of this connection.
+            DELUSER, DRYRUN, GENPASS, LOAD, LOG, SAVE, SETUSER
+                Always an error. 'varve user' manages users.
             """, "client", """
             GETNAME
                 Show the name of this connection.
@@ -45,8 +55,12 @@ final class Help {
                 Always empty.
             GETKEYS <command> [<argument> ...]
                 List the keys that a command would use.
+            GETKEYSANDFLAGS <command> [<argument> ...]
+                The same, and tell for each key whether the command may change it.
             INFO [<name> ...]
                 Describe these commands, or all.
+            LIST [FILTERBY ACLCAT <category> | FILTERBY PATTERN <pattern>]
+                List the names of commands.
             """, "config", """
             GET <pattern> [<pattern> ...]
                 Show the matching settings of this node.
@@ -54,6 +68,26 @@ final class Help {
                 Reset the counts of INFO. Needs the right admin.
             SET <name> <value> [<name> <value> ...]
                 Change settings until this node restarts. Needs the right admin.
+            """, "latency", """
+            DOCTOR, GRAPH <event>
+                Refer to 'varve slow'.
+            HISTOGRAM [<command> ...]
+                Always empty. The metrics of the HTTP port have histograms.
+            HISTORY command
+                List the seconds that had slow requests, each with the milliseconds of its slowest.
+            LATEST
+                Show the last of these seconds, and the slowest request of all.
+            RESET [command]
+                Empty the log of slow requests. Needs the right admin.
+            """, "memory", """
+            DOCTOR, MALLOC-STATS
+                Refer to 'varve doctor'.
+            PURGE
+                Has no effect.
+            STATS
+                Show how this node uses its heap. Needs the right monitor.
+            USAGE <key> [SAMPLES <count>]
+                Show the bytes of a key and its value. SAMPLES has no effect.
             """, "module", """
             LIST
                 Always empty, since Varve has no modules.
@@ -61,9 +95,13 @@ final class Help {
 
     private Help() {}
 
-    /** Returns the reply to {@code HELP} of a command, which is named in small letters. */
-    static Plan of(String command) {
-        String subcommands = Objects.requireNonNull(TEXTS.get(command), command);
+    /** Returns the replies to {@code HELP}, by the names of their commands in small letters. */
+    static Map<String, Plan> all() {
+        return TEXTS.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, text -> reply(text.getKey(), text.getValue())));
+    }
+
+    private static Plan reply(String command, String subcommands) {
         List<String> lines = (command.toUpperCase(Locale.ROOT) + " <subcommand> [<argument> ...]. Subcommands are:\n"
                         + subcommands + "HELP\n    Show this list.")
                 .lines()

@@ -3,7 +3,6 @@ package dev.varve.server.resp;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Keys;
-import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.Task;
@@ -122,20 +121,30 @@ record RespCommand(
         return new RespCommand(name, arity, keys, categories, flags, handler, planner, subcommands(list));
     }
 
-    /** Returns this command with the further subcommand {@code HELP}. */
-    RespCommand withHelp(Plan help) {
+    /** Returns this command with further subcommands, which have a planner of their own. */
+    RespCommand withSubcommands(String list, Planner own) {
+        Map<String, Integer> added = subcommands(list);
         Map<String, Integer> all = new HashMap<>(subcommands);
-        all.put("help", 2);
+        all.putAll(added);
+        List<String> words = added.keySet().stream()
+                .map(word -> word.toUpperCase(Locale.ROOT))
+                .toList();
         Planner others = Objects.requireNonNull(planner, name);
-        Planner helping = (connection, arguments) -> asksForHelp(arguments) ? help : others.plan(connection, arguments);
-        Handler planned = running(helping);
+        Planner planning =
+                (connection, arguments) -> (names(arguments, words) ? own : others).plan(connection, arguments);
+        Handler planned = running(own);
         Handler handling = (connection, request, arguments) ->
-                (asksForHelp(arguments) ? planned : handler).handle(connection, request, arguments);
-        return new RespCommand(name, arity, keys, categories, flags, handling, helping, all);
+                (names(arguments, words) ? planned : handler).handle(connection, request, arguments);
+        return new RespCommand(name, arity, keys, categories, flags, handling, planning, all);
     }
 
-    private static boolean asksForHelp(Arguments arguments) {
-        return arguments.size() == 2 && arguments.is(1, "HELP");
+    private static boolean names(Arguments arguments, List<String> subcommands) {
+        for (int i = 0; i < subcommands.size() && arguments.size() > 1; i++) {
+            if (arguments.is(1, subcommands.get(i))) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns this command with another handler. Transactions still use its planner. */
@@ -224,7 +233,7 @@ record RespCommand(
     /** Returns whether the reply is far longer than the command, although it has nothing of the store. */
     boolean describesServer() {
         return switch (name) {
-            case "command", "info", "config", "client" -> true;
+            case "command", "info", "config", "client", "acl", "latency" -> true;
             default -> false;
         };
     }
@@ -232,7 +241,7 @@ record RespCommand(
     /** Returns whether the event loop itself may work for up to a millisecond on the reply. */
     boolean surveysServer() {
         return switch (name) {
-            case "command", "info", "config", "slowlog", "sentinel", "wait" -> true;
+            case "command", "info", "config", "slowlog", "sentinel", "wait", "waitaof", "acl", "latency" -> true;
             default -> false;
         };
     }

@@ -59,6 +59,7 @@ final class RespServer extends PortContext {
     private final RandomGenerator random;
 
     private volatile int port;
+    private volatile long savedSeconds;
     private volatile Counts atReset = new Counts(0, 0);
 
     /** Null until the store is open. */
@@ -247,9 +248,15 @@ final class RespServer extends PortContext {
                 / 2;
     }
 
-    /** The time of the last write in the last checkpoint of this node, in seconds since 1970. */
-    long checkpointSeconds() {
-        return TimeUnit.MICROSECONDS.toSeconds(admin().checkpointMicros());
+    /** Notes a command that saves. Programs then wait for a change of {@code LASTSAVE}, even within a second. */
+    void saved() {
+        long now = wallClock.instant().getEpochSecond();
+        savedSeconds = savedSeconds() < now ? now : now + 1;
+    }
+
+    /** The time of the last write in a checkpoint of this node, or of a later save, in seconds since 1970. */
+    long savedSeconds() {
+        return Math.max(savedSeconds, TimeUnit.MICROSECONDS.toSeconds(admin().checkpointMicros()));
     }
 
     Configuration configuration() {

@@ -126,7 +126,7 @@ final class Sentinel {
         ClusterStatus status = admin.status();
         if (subcommand.equals("GET-MASTER-ADDR-BY-NAME")) {
             Address now = announce(addresses.getOrDefault(masterOf(status), own));
-            return known && !isCutOff() ? out -> texts(out, List.of(now.host, now.port)) : ReplyWriter::nilArray;
+            return known && !isCutOff() ? ServerCommands.texts(List.of(now.host, now.port)) : ReplyWriter::nilArray;
         }
         if (arguments.size() > 2 && !known) {
             throw new CommandException("ERR No such master with that name");
@@ -136,7 +136,7 @@ final class Sentinel {
             case "MASTERS" -> list(List.of(master(status)));
             case "SENTINELS" -> list(sentinels(status));
             case "MYID" -> out -> out.bulk(id(status.node()));
-            case "HELP" -> out -> texts(out, HELP);
+            case "HELP" -> ServerCommands.texts(HELP);
             default -> list(List.of());
         };
     }
@@ -222,10 +222,5 @@ final class Sentinel {
                 out.bulk(value);
             });
         };
-    }
-
-    private static void texts(ReplyWriter out, List<String> texts) {
-        out.array(texts.size());
-        texts.forEach(out::bulk);
     }
 }

@@ -6,14 +6,12 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
-import dev.varve.service.Caller;
 import dev.varve.service.Homes;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import java.util.List;
+import java.util.Collection;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Consumer;
 
 /** The commands that tell about the server, and those that clients send to find out what it can do. */
 final class ServerCommands {
@@ -21,81 +19,7 @@ final class ServerCommands {
     /** Redis refuses a timeout that overflows when it is added to the time of day. */
     private static final long TIMEOUT_MILLIS_MAX = Long.MAX_VALUE - (1L << 41);
 
-    /** More than there are commands. The reply for a name is many times as long as the name. */
-    private static final int NAMES_MAX = 500;
-
     private ServerCommands() {}
-
-    // ---- COMMAND ----
-
-    static Plan command(RespConnection connection, Arguments arguments) {
-        if (arguments.size() == 1) {
-            return Plan.reply(out -> infos(out, CommandTable.all()));
-        }
-        if (arguments.is(1, "COUNT")) {
-            return Plan.reply(out -> out.integer(CommandTable.all().size()));
-        }
-        if (arguments.is(1, "GETKEYS")) {
-            return keysOf(arguments.from(2));
-        }
-        if (arguments.is(1, "DOCS")) {
-            return Plan.reply(out -> out.map(0)); // redis-cli has its own descriptions.
-        }
-        if (arguments.size() - 2 > NAMES_MAX) {
-            throw new CommandException("ERR the command has " + (arguments.size() - 2) + " names, the limit is "
-                    + NAMES_MAX + ". Without names, it describes all commands");
-        }
-        List<@Nullable RespCommand> asked = arguments.size() == 2
-                ? CommandTable.all()
-                : IntStream.range(2, arguments.size())
-                        .mapToObj(i -> CommandTable.find(arguments.bytes(i)))
-                        .toList();
-        return Plan.reply(out -> infos(out, asked));
-    }
-
-    private static Plan keysOf(Arguments arguments) {
-        RespCommand command = CommandTable.find(arguments.bytes(0));
-        if (command == null) {
-            throw new CommandException("ERR Invalid command specified");
-        } else if (command.keys().first() == 0 && command.keys().finder() == null) {
-            throw new CommandException("ERR The command has no key arguments");
-        } else if (command.arity() >= 0 ? arguments.size() != command.arity() : arguments.size() < -command.arity()) {
-            throw new CommandException("ERR Invalid number of arguments specified for command");
-        }
-        int[] indexes = command.keys().indexes(arguments);
-        return Plan.reply(out -> {
-            out.array(indexes.length);
-            IntStream.of(indexes).forEach(index -> out.bulk(arguments.bytes(index)));
-        });
-    }
-
-    private static void infos(ReplyWriter out, List<? extends @Nullable RespCommand> commands) {
-        out.array(commands.size());
-        for (RespCommand command : commands) {
-            if (command == null) {
-                out.nil();
-                continue;
-            }
-            out.array(10);
-            out.bulk(command.name());
-            out.integer(command.arity());
-            words(out, command.flags(), "");
-            out.integer(command.keys().first());
-            out.integer(command.keys().last());
-            out.integer(command.keys().step());
-            words(out, command.categories(), "@");
-            out.array(0); // Tips.
-            out.array(0); // Key specifications, beside the three numbers above.
-            out.array(0); // Subcommands.
-        }
-    }
-
-    private static void words(ReplyWriter out, List<String> words, String before) {
-        out.set(words.size());
-        words.forEach(word -> out.simple(before + word));
-    }
-
-    // ---- Others ----
 
     static Plan role(RespConnection connection, Arguments arguments) {
         return Plan.reply(out -> {
@@ -106,9 +30,12 @@ final class ServerCommands {
         });
     }
 
-    /** {@code WAIT replicas timeout}. Asks the other members whether they have all writes that were answered. */
+    /**
+     * {@code WAIT replicas timeout} and {@code WAITAOF local replicas timeout}. Asks the other members whether they
+     * have all writes that were answered.
+     */
     static void waitFor(RespConnection connection, Request request, Arguments arguments) {
-        int wanted = Math.clamp(arguments.number(1), 0, Integer.MAX_VALUE);
+        int wanted = wantedReplicas(arguments);
         long longest = connection.requestNanos() / 2;
         long asked = TimeUnit.MILLISECONDS.toNanos(timeoutMillis(arguments));
         long until = request.startNanos() + (asked == 0 ? longest : Math.min(asked, longest));
@@ -132,7 +59,7 @@ final class ServerCommands {
                                             .reader()
                                             .countFrom(
                                                     request, connection.loop().now());
-                                    reply(Long.BYTES, out -> out.integer(Math.max(count, certain)));
+                                    reply(Long.BYTES, out -> waited(out, arguments, Math.max(count, certain)));
                                 });
             }
         }.start(Consistency.LINEARIZABLE);
@@ -148,14 +75,29 @@ final class ServerCommands {
 
     /** A transaction never waits. */
     static Plan waitInTransaction(RespConnection connection, Arguments arguments) {
-        arguments.number(1);
+        wantedReplicas(arguments);
         timeoutMillis(arguments);
         int certain = majorityOthers(connection);
-        return Plan.reply(out -> out.integer(certain));
+        return Plan.reply(out -> waited(out, arguments, certain));
+    }
+
+    private static int wantedReplicas(Arguments arguments) {
+        if (arguments.is(0, "WAITAOF") && (arguments.number(1) < 0 || arguments.number(1) > 1)) {
+            throw new CommandException("ERR value is out of range, value must between 0 and 1");
+        }
+        return Math.clamp(arguments.number(arguments.size() - 2), 0, Integer.MAX_VALUE);
+    }
+
+    private static void waited(ReplyWriter out, Arguments arguments, int replicas) {
+        if (arguments.is(0, "WAITAOF")) {
+            out.array(2);
+            out.integer(1);
+        }
+        out.integer(replicas);
     }
 
     private static long timeoutMillis(Arguments arguments) {
-        Long timeout = Numbers.parse(arguments.bytes(2));
+        Long timeout = Numbers.parse(arguments.bytes(arguments.size() - 1));
         if (timeout == null) {
             throw new CommandException("ERR timeout is not an integer or out of range");
         } else if (timeout < 0) {
@@ -168,17 +110,31 @@ final class ServerCommands {
 
     static Plan lastsave(RespConnection connection, Arguments arguments) {
         connection.login().caller().require(Permission.MONITOR);
-        long seconds = connection.server().checkpointSeconds();
+        long seconds = connection.server().savedSeconds();
         return Plan.reply(out -> out.integer(seconds));
     }
 
-    static Plan acl(RespConnection connection, Arguments arguments) {
-        Caller caller = connection.login().caller();
-        String name = caller.isAnonymous() ? "default" : caller.name();
-        return Plan.reply(out -> out.bulk(name));
+    /** Returns the planner of a command that saves. Every answered write is on disk already. */
+    static RespCommand.Planner save(String reply) {
+        return (connection, arguments) -> {
+            connection.login().caller().require(Permission.ADMIN);
+            if (arguments.size() > 2 || (arguments.size() == 2 && !arguments.is(1, "SCHEDULE"))) {
+                throw CommandException.syntax();
+            }
+            connection.server().saved();
+            return Plan.reply(out -> out.simple(reply));
+        };
     }
 
     static Plan module(RespConnection connection, Arguments arguments) {
         return Plan.reply(out -> out.array(0));
+    }
+
+    /** Returns the reply that lists some texts. */
+    static Consumer<ReplyWriter> texts(Collection<String> texts) {
+        return out -> {
+            out.array(texts.size());
+            texts.forEach(out::bulk);
+        };
     }
 }

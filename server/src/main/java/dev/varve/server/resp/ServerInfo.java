@@ -171,8 +171,13 @@ final class ServerInfo {
                 "total_blocking_keys_on_nokey:" + server.keysOfBlockedGroups().count());
     }
 
+    /** Returns how much of the heap is in use. */
+    static long usedBytes() {
+        return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+    }
+
     private static String memory(RespServer server, NetworkContext network) {
-        long used = Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+        long used = usedBytes();
         return size("used_memory", (double) used)
                 + size("used_memory_rss", ProcessUsage.residentBytes())
                 + size("used_memory_peak", (double) server.peakBytes(used))

@@ -77,8 +77,7 @@ final class SlowLogCommand {
         if (arguments.size() == 2) {
             return COUNT_DEFAULT;
         } else if (arguments.size() > 3) {
-            throw new CommandException("ERR unknown subcommand or wrong number of arguments for '" + arguments.shown(1)
-                    + "'. Try SLOWLOG HELP.");
+            throw CommandException.subcommandSyntax(arguments);
         }
         Long count = Numbers.parse(arguments.bytes(2));
         if (count == null || count < -1) {

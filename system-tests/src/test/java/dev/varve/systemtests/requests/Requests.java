@@ -53,7 +53,36 @@ final class Requests {
             MONITOR slowlog len
             ADMIN slowlog reset
             LOGIN slowlog help
+            LOGIN waitaof 1 0 1
+            ADMIN save
+            ADMIN bgsave
+            ADMIN bgrewriteaof
+            MONITOR latency latest
+            MONITOR latency history command
+            MONITOR latency histogram <$text>
+            MONITOR latency graph $text
+            MONITOR latency doctor
+            ADMIN latency reset <$text>
+            LOGIN latency help
+            MONITOR memory stats
+            MONITOR memory doctor
+            MONITOR memory malloc-stats
+            MONITOR memory purge
+            LOGIN command list
+            LOGIN command list filterby pattern $text
+            LOGIN command getkeysandflags mget <$key>
             LOGIN acl whoami
+            LOGIN acl cat read
+            ADMIN acl users
+            ADMIN acl list
+            ADMIN acl getuser $text
+            LOGIN acl setuser $text
+            LOGIN acl deluser $text
+            LOGIN acl genpass
+            LOGIN acl dryrun $text ping
+            LOGIN acl load
+            LOGIN acl save
+            LOGIN acl log
             LOGIN module list
             LOGIN acl help
             LOGIN client help

@@ -26,8 +26,17 @@ final class Transcript implements AutoCloseable {
     /** Revisions, ids of stream entries, times, and the lengths of strings, which may hold any of these. */
     private static final Pattern CHANGING = Pattern.compile("\\b[0-9a-f]+-\\d+|\\d{5,}|\\$\\d+\r\n");
 
-    private static final List<String> WITH_SMALL_TIMES_OR_IDS =
-            List.of("time", "wait", "role", "hello", "client id", "client info", "xpending", "xinfo", "GET /v1/whoami");
+    private static final List<String> WITH_SMALL_TIMES_OR_IDS = List.of(
+            "time",
+            "wait",
+            "waitaof",
+            "role",
+            "hello",
+            "client id",
+            "client info",
+            "xpending",
+            "xinfo",
+            "GET /v1/whoami");
 
     /** Commands whose answers depend on chance, on connections that are closing, or on which node leads. */
     private static final List<String> RANDOM =
