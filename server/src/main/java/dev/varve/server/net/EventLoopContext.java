@@ -81,7 +81,7 @@ public final class EventLoopContext {
     }
 
     /** Runs a task on the loop, unless the server has closed the loop, and all connections with it. */
-    void later(Runnable task) {
+    public void later(Runnable task) {
         try {
             eventLoop.execute(task);
         } catch (RejectedExecutionException e) {

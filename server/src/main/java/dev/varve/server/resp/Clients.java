@@ -144,7 +144,8 @@ final class Clients {
     static String line(RespConnection connection) {
         Session session = connection.session();
         long now = connection.loop().now();
-        String flags = (connection.blocked() == null ? "" : "b")
+        String flags = (connection.server().monitors().has(connection) ? "O" : "")
+                + (connection.blocked() == null ? "" : "b")
                 + (connection.isSubscribed() ? "P" : "")
                 + (connection.queue().isOpen() ? "x" : "");
         return "id=" + session.id() + " addr=" + property(connection, "addr") + " laddr="

@@ -64,6 +64,7 @@ final class CommandDispatcher {
                 requireUser(request);
             }
             accepted = true;
+            connection.server().monitors().show(connection, arguments);
             if (queue.isOpen() && !command.endsQueue()) {
                 if (!ServerInfo.countsAndQueues(connection, request, command, arguments)) {
                     queue.add(command, arguments);

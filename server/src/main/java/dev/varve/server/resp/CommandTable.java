@@ -70,6 +70,7 @@ final class CommandTable {
         plan("bgrewriteaof 1" + saves, ServerCommands.save("Background append only file rewriting started"));
         plan("lastsave 1 0 0 0 admin,fast,dangerous loading,stale,fast", ServerCommands::lastsave);
         plan("slowlog -2 0 0 0 slow - get:-2,len:2,reset:2,help:2", SlowLogCommand::slowlog);
+        add("monitor 1 0 0 0 admin,slow,dangerous admin,noscript,loading,stale", Monitors::monitor);
         plan("latency -2 0 0 0 slow - latest:2,history:3,reset:-2,histogram:-2,graph:3,doctor:2", Diagnostics::latency);
         add(RespCommand.of(
                 "acl -2 0 0 0 slow - whoami:2,cat:-2,users:2,list:2,getuser:3,setuser:-3,deluser:-3,genpass:-2,"

@@ -149,8 +149,9 @@ final class RespConnection extends Connection {
         return subscriber == null ? 0 : subscriber.count(kind);
     }
 
-    /** Ends all subscriptions without a reply. */
+    /** Ends all subscriptions, and {@code MONITOR}, without a reply. */
     void unsubscribe() {
+        server.monitors().remove(this);
         if (subscriber != null) {
             subscriber.close();
             subscriber = null;

@@ -56,6 +56,7 @@ final class RespServer extends PortContext {
     private final String runId;
     private final BlockingKeys blockingKeys = new BlockingKeys();
     private final BlockingKeys keysOfBlockedGroups = new BlockingKeys();
+    private final Monitors monitors = new Monitors();
     private final RandomGenerator random;
 
     private volatile int port;
@@ -125,8 +126,12 @@ final class RespServer extends PortContext {
 
     /** The time on this node, by both clocks. */
     Times now() {
-        long wallMicros = ChronoUnit.MICROS.between(Instant.EPOCH, wallClock.instant());
+        long wallMicros = wallMicros();
         return new Times(awaited() != null ? wallMicros : keys().clusterMicros(), wallMicros);
+    }
+
+    long wallMicros() {
+        return ChronoUnit.MICROS.between(Instant.EPOCH, wallClock.instant());
     }
 
     /**
@@ -212,6 +217,10 @@ final class RespServer extends PortContext {
 
     SlowLog slowLog() {
         return loops.network().traffic().slow();
+    }
+
+    Monitors monitors() {
+        return monitors;
     }
 
     BlockingKeys blockingKeys() {

@@ -164,6 +164,9 @@ class PatienceTest {
         for (Row row : Requests.part(encrypted ? 1 : 0)) {
             Wire wire = connect(row.isRedis());
             clients.add(new Client(row, wire, wire.call(row, INPUT, null)));
+            if (row.isFor("monitor")) { // It would get the commands of all later clients.
+                wire.call("RESET");
+            }
         }
         return clients;
     }

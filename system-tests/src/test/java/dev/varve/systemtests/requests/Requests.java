@@ -54,6 +54,7 @@ final class Requests {
             ADMIN slowlog reset
             LOGIN slowlog help
             LOGIN waitaof 1 0 1
+            ADMIN monitor
             ADMIN save
             ADMIN bgsave
             ADMIN bgrewriteaof

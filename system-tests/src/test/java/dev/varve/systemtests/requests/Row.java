@@ -76,7 +76,7 @@ record Row(Need need, String line, @Nullable String body) {
     /** Returns whether the command cannot be queued in a transaction. */
     boolean endsTransaction() {
         return subscribes()
-                || List.of("multi", "exec", "discard", "watch", "quit", "reset", "pubsub").stream()
+                || List.of("multi", "exec", "discard", "watch", "quit", "reset", "pubsub", "monitor").stream()
                         .anyMatch(this::isFor);
     }
 
