@@ -17,8 +17,9 @@ final class RedisSettings {
             names = "--advertise-resp",
             paramLabel = "HOST:PORT",
             converter = HostPort.Converter.class,
-            description = "Address at which Redis clients reach this server, for those that ask it as a Sentinel."
-                    + " Default: that of --resp, as for --advertise-http.")
+            description =
+                    "Address at which Redis clients reach this server, for those that ask it as a Sentinel or a cluster."
+                            + " Default: that of --resp, as for --advertise-http.")
     private @Nullable HostPort advertised;
 
     @Option(
@@ -27,6 +28,11 @@ final class RedisSettings {
             defaultValue = "varve",
             description = "Name by which Sentinel clients ask for the leader. Default: ${DEFAULT-VALUE}.")
     private String sentinelName = "";
+
+    @Option(
+            names = "--resp-cluster",
+            description = "Appear as a Redis Cluster whose one master has all slots, for programs that need one.")
+    private boolean cluster;
 
     @Option(
             names = "--resp-databases",
@@ -62,6 +68,7 @@ final class RedisSettings {
                         "--script-time-limit", scriptTime, Duration.ofMillis(1), SCRIPT_TIME_MAX, Durations::show),
                 scriptMemory == null
                         ? 0
-                        : Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show));
+                        : Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show),
+                cluster);
     }
 }

@@ -53,6 +53,8 @@ final class CommandTable {
                         + "myid:2,help:2",
                 (connection, arguments) ->
                         Plan.reply(connection.server().sentinel().answer(arguments)));
+        plan("cluster -2 0 0 0 slow - info:2,myid:2,nodes:2,slots:2,shards:2,keyslot:3", ClusterProtocol::cluster);
+        plan("asking 1 0 0 0 fast,connection fast", ClusterProtocol::asking);
 
         add(RespCommand.of(
                 "info -1 0 0 0 slow,dangerous loading,stale", ServerInfo::info, ServerInfo::infoInTransaction));

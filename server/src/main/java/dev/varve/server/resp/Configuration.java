@@ -51,7 +51,7 @@ final class Configuration {
             throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
         fixed("appendfsync", "always");
-        fixed("cluster-enabled", "no");
+        fixed("cluster-enabled", options.cluster() ? "yes" : "no");
         fixed("databases", Integer.toString(options.databases()));
         fixed("maxclients", Integer.toString(connectionsMax));
         fixed("maxmemory", "0");

@@ -89,7 +89,7 @@ final class ConnectionCommands {
             out.bulk("id");
             out.integer(session.id());
             out.bulk("mode");
-            out.bulk("standalone");
+            out.bulk(connection.server().mode());
             out.bulk("role");
             out.bulk("master");
             out.bulk("modules");

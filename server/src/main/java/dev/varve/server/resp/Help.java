@@ -10,7 +10,8 @@ import java.util.stream.Collectors;
 final class Help {
 
     private static final Map<String, String> TEXTS = Map.of(
-            "acl", """
+            "acl",
+            """
             CAT [<category>]
                 List the categories, or the commands of one.
             GETUSER <name>
@@ -23,7 +24,9 @@ final class Help {
                 Show the user of this connection.
             DELUSER, DRYRUN, GENPASS, LOAD, LOG, SAVE, SETUSER
                 Always an error. 'varve user' manages users.
-            """, "client", """
+            """,
+            "client",
+            """
             GETNAME
                 Show the name of this connection.
             ID
@@ -46,7 +49,20 @@ final class Help {
                 Name this connection.
             UNBLOCK <id> [TIMEOUT|ERROR]
                 End the blocking command of a connection.
-            """, "command", """
+            """,
+            "cluster",
+            """
+            INFO
+                Tell whether this node knows a leader. Like the others, it needs the server's option --resp-cluster.
+            KEYSLOT <key>
+                Compute the hash slot of a key.
+            MYID
+                Show the id of this node.
+            NODES, SHARDS, SLOTS
+                Describe the leader as the master of all slots, and the other members as its replicas.
+            """,
+            "command",
+            """
             (no subcommand)
                 Describe all commands.
             COUNT
@@ -61,14 +77,18 @@ final class Help {
                 Describe these commands, or all.
             LIST [FILTERBY ACLCAT <category> | FILTERBY PATTERN <pattern>]
                 List the names of commands.
-            """, "config", """
+            """,
+            "config",
+            """
             GET <pattern> [<pattern> ...]
                 Show the matching settings of this node.
             RESETSTAT
                 Reset the counts of INFO. Needs the right admin.
             SET <name> <value> [<name> <value> ...]
                 Change settings until this node restarts. Needs the right admin.
-            """, "latency", """
+            """,
+            "latency",
+            """
             DOCTOR, GRAPH <event>
                 Refer to 'varve slow'.
             HISTOGRAM [<command> ...]
@@ -79,7 +99,9 @@ final class Help {
                 Show the last of these seconds, and the slowest request of all.
             RESET [command]
                 Empty the log of slow requests. Needs the right admin.
-            """, "memory", """
+            """,
+            "memory",
+            """
             DOCTOR, MALLOC-STATS
                 Refer to 'varve doctor'.
             PURGE
@@ -88,7 +110,9 @@ final class Help {
                 Show how this node uses its heap. Needs the right monitor.
             USAGE <key> [SAMPLES <count>]
                 Show the bytes of a key and its value. SAMPLES has no effect.
-            """, "module", """
+            """,
+            "module",
+            """
             LIST
                 Always empty, since Varve has no modules.
             """);

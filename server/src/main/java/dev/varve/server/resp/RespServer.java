@@ -112,6 +112,11 @@ final class RespServer extends PortContext {
         return options;
     }
 
+    /** What {@code HELLO} and {@code INFO} call this server. */
+    String mode() {
+        return options.cluster() ? "cluster" : "standalone";
+    }
+
     RedisNode node() {
         return scripts.node();
     }

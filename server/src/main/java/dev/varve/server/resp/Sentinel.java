@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -139,6 +140,34 @@ final class Sentinel {
             case "HELP" -> ServerCommands.texts(HELP);
             default -> list(List.of());
         };
+    }
+
+    /** Returns what {@code CLUSTER} shows. This node is the master if it does not know the leader's address. */
+    Topology topology() {
+        ClusterStatus status = admin.status();
+        String master = masterOf(status);
+        Map<String, Topology.Node> nodes = new TreeMap<>(Map.of(status.node(), node(status.node(), own, true)));
+        for (ClusterStatus.Member member : status.members()) {
+            Address address = addresses.get(member.name());
+            if (address != null && (member.voter() || member.learner())) {
+                nodes.putIfAbsent(
+                        member.name(),
+                        node(
+                                member.name(),
+                                address,
+                                member.reachable() || member.name().equals(master)));
+            }
+        }
+        Topology.Node first = nodes.remove(nodes.containsKey(master) ? master : status.node());
+        return new Topology(
+                Stream.concat(Stream.of(first), nodes.values().stream()).toList(),
+                id(status.node()),
+                status.term(),
+                isCutOff());
+    }
+
+    private static Topology.Node node(String name, Address address, boolean reachable) {
+        return new Topology.Node(id(name), address.host, Integer.parseInt(address.port), reachable);
     }
 
     /**

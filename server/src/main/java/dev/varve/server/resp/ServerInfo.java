@@ -120,7 +120,7 @@ final class ServerInfo {
             case SERVER ->
                 lines(
                         "redis_version:" + GeneralCommands.REDIS_VERSION,
-                        "redis_mode:standalone",
+                        "redis_mode:" + server.mode(),
                         "arch_bits:" + System.getProperty("sun.arch.data.model", "64"),
                         "run_id:" + server.runId(),
                         "tcp_port:" + server.port());
@@ -128,7 +128,7 @@ final class ServerInfo {
             case PERSISTENCE -> lines("loading:0", "async_loading:0", "aof_enabled:1");
             // Redisson waits for as many replicas as it finds here.
             case REPLICATION -> lines("role:master", "connected_slaves:" + server.majorityOthers());
-            case CLUSTER -> lines("cluster_enabled:0");
+            case CLUSTER -> lines("cluster_enabled:" + (server.options().cluster() ? 1 : 0));
             case CLIENTS, STATS, CPU, COMMANDSTATS, ERRORSTATS, KEYSPACE -> "";
         };
     }

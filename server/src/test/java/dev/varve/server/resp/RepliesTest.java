@@ -97,6 +97,7 @@ class RepliesTest {
             COMMAND INFO none = *1 $-1 | COMMAND DOCS get = *0
             CONFIG SET notify-keyspace-events Ex = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $4 gxKE
             CLIENT TRACKING ON = -ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.
+            CLUSTER SLOTS = -ERR This instance has cluster support disabled
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
             CLIENT SETINFO LIB-NAME jedis = +OK | CLIENT SETINFO LIB-VER 8 = +OK
             GEOADD m 13.361389 38.115556 p 15.087269 37.502669 c = :2 | ZSCORE m p = $16 3479099956230698 | GEODIST m p c km = $8 166.2742 | GEOHASH m c = *1 $11 sqdtr74hyu0 | GEOSEARCH m FROMLONLAT 15 37 BYRADIUS 200 km COUNT 1 WITHDIST = *1 *2 $1 c $7 56.4413

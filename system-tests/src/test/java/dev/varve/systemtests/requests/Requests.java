@@ -100,6 +100,14 @@ final class Requests {
             LOGIN sentinel slaves varve
             LOGIN sentinel myid
             LOGIN sentinel help
+            LOGIN cluster info
+            LOGIN cluster myid
+            LOGIN cluster nodes
+            LOGIN cluster slots
+            LOGIN cluster shards
+            LOGIN cluster keyslot $text
+            LOGIN cluster help
+            LOGIN asking
             LOGIN multi
             LOGIN exec
             LOGIN discard
