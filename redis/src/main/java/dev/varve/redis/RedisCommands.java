@@ -25,6 +25,7 @@ public final class RedisCommands {
         add(GeoCommands.family());
         add(GeneralCommands.family());
         add(KeyCommands.family());
+        add(DumpCommands.family());
         add(KeySearch.family());
         add(ObjectCommands.family());
         add(Publishing.family());

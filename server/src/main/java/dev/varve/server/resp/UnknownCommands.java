@@ -16,7 +16,7 @@ final class UnknownCommands {
     private static final Map<String, String> LEFT_OUT = new HashMap<>();
 
     static {
-        add("Redis's format for dumps. Use COPY, or varve import redis://HOST", "dump restore restore-asking migrate");
+        add("moving keys to another server. Use DUMP and RESTORE", "restore-asking migrate");
         add("swapping databases. Use MOVE or RENAME", "swapdb");
         add(
                 "the expiry of hash fields. Use EXPIRE on the key",

@@ -34,6 +34,7 @@ final class FamilyComparison {
     private static final int ROUND_COMMANDS = 500;
     private static final int PIPELINE_MAX = 100;
     private static final int DIFFERENCES_MAX = 8;
+    private static final int DUMPS_MAX = 8;
     private static final Pattern SCORE = Pattern.compile("(?:\\$\\d+ |(,))(-?\\d{1,400}(?:\\.\\d+)?(?:e[+-]?\\d+)?)");
 
     private final RedisSocket redis;
@@ -86,7 +87,30 @@ final class FamilyComparison {
             sent += commands.size();
             difference = compare(family, commands, mode, version);
         }
-        return difference;
+        return difference == null ? compareDumps() : difference;
+    }
+
+    /** Moves some keys from Redis to Varve and back. Redis checks each detail of Varve's dumps. */
+    private @Nullable String compareDumps() throws IOException {
+        redis.call("CONFIG", "SET", "sanitize-dump-payload", "yes");
+        List<Reply> keys = Dumps.ask(redis, "KEYS", "*").elements();
+        for (String key : keys.stream().limit(DUMPS_MAX).map(Dumps::bytes).toList()) {
+            String replies = Dumps.copy(redis, key, varve, "moved");
+            String wanted = Dumps.details(redis, key);
+            if (replies.equals("+OK")) {
+                if (redis70 && redis.call("XINFO", "GROUPS", key).matches("(?s)\\*[1-9].*")) {
+                    continue; // Only Redis 7.2 reads Varve's groups.
+                }
+                replies += Dumps.copy(varve, "moved", redis, "returned");
+            }
+            String found = replies.equals("+OK+OK") ? Dumps.details(redis, "returned") : replies;
+            if (!found.equals(wanted)) {
+                int from = Math.max(0, Arrays.mismatch(wanted.toCharArray(), found.toCharArray()) - 150);
+                return "DUMP " + key + "\nBefore: " + shown(wanted.substring(from)) + "\nAfter: "
+                        + shown(found.substring(from));
+            }
+        }
+        return null;
     }
 
     private boolean isComparable(List<String> words, Mode mode) {

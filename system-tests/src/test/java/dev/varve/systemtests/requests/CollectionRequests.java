@@ -112,6 +112,8 @@ final class CollectionRequests {
             WRITE georadius $key 10 10 30000 km store $other
             WRITE georadiusbymember $key a 500 km storedist $other
             WRITE geosearchstore $other $key fromlonlat 10 10 bybox 50000 50000 km
+            READ dump $key
+            WRITE restore $other 0 $dump replace
             WRITE del $key $other
             """;
 

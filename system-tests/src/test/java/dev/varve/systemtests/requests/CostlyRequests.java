@@ -175,7 +175,7 @@ final class CostlyRequests {
                 return STRING;
             } else if (name.matches("b?[lr](push|pop|move|mpop).*|l.*|sort.*")) {
                 return LIST;
-            } else if (name.startsWith("geo")) {
+            } else if (name.startsWith("geo") || name.equals("dump")) {
                 return SORTED_SET;
             }
             return switch (name.charAt(0)) {

@@ -26,6 +26,10 @@ record Row(Need need, String line, @Nullable String body) {
 
     static final String SCRIPT_SHA = sha(SCRIPT);
 
+    /** The dump of a short list; {@code $dump} stands for it. */
+    private static final String DUMP =
+            new String(HexFormat.of().parseHex("01020161c0070600c6ac08cd051efac7"), ISO_8859_1);
+
     private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
 
     /** The right that a request needs. {@code READ} and {@code WRITE} are about the keys that it names. */
@@ -128,7 +132,12 @@ record Row(Need need, String line, @Nullable String body) {
     private static void add(List<String> words, String templates, Input input, int repetition) {
         for (String word : templates.strip().split(" ", -1)) {
             words.add(
-                    word.equals("$script") ? SCRIPT : word.equals("$sha") ? SCRIPT_SHA : input.fill(word, repetition));
+                    switch (word) {
+                        case "$script" -> SCRIPT;
+                        case "$sha" -> SCRIPT_SHA;
+                        case "$dump" -> DUMP;
+                        default -> input.fill(word, repetition);
+                    });
         }
     }
 

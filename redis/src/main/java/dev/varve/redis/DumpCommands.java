@@ -1,0 +1,158 @@
+package dev.varve.redis;
+
+import static dev.varve.redis.RedisCommand.Flag.DANGEROUS;
+import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
+
+import dev.varve.commands.operations.Expiry;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.StoredValue;
+import dev.varve.redis.rdb.Payload;
+import dev.varve.redis.rdb.RdbException;
+import dev.varve.redis.rdb.RdbInput;
+import dev.varve.redis.rdb.ValueReader;
+import dev.varve.redis.rdb.ValueWriter;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.List;
+
+/** {@code DUMP} and {@code RESTORE}. The package {@code rdb} has the format. */
+final class DumpCommands {
+
+    /** Compression, and the names that the entries of a stream share, let a small payload stand for far more. */
+    private static final long RESTORED_BYTES_MAX = 1L << 30;
+
+    /** What an item counts for that limit, besides its strings. */
+    private static final int ITEM_BYTES = 64;
+
+    private DumpCommands() {}
+
+    static Family family() {
+        return new Family("keyspace", ClusterLevel.MORE_REDIS)
+                .read("dump", 2, Keys.FIRST, DumpCommands::dump)
+                .write("restore", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS);
+    }
+
+    private static void dump(Call call, ReplyWriter out) {
+        KeyView view = call.view();
+        StoredValue value = view.get(call.key(1));
+        if (value == null) {
+            out.nil();
+            return;
+        }
+        Rows rows = value.isString() ? null : view.rows(call.key(1));
+        ValueWriter writer = new ValueWriter(bytes -> {
+            Costs.pass(view, bytes);
+            view.hold(bytes);
+        });
+        out.bulk(rows == null ? writer.dump(value.bytes()) : writer.dump(rows));
+    }
+
+    /** {@code RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds | FREQ count]}. */
+    private static void restore(Call call, ReplyWriter out) {
+        boolean replaces = false;
+        boolean absolute = false;
+        boolean hasIdleTime = false;
+        boolean hasFrequency = false;
+        for (int i = 4; i < call.size(); i++) {
+            if (call.is(i, "REPLACE")) {
+                replaces = true;
+            } else if (call.is(i, "ABSTTL")) {
+                absolute = true;
+            } else if (i + 1 < call.size() && !hasFrequency && call.is(i, "IDLETIME")) {
+                within(call, ++i, Long.MAX_VALUE, "IDLETIME value, must be >= 0");
+                hasIdleTime = true;
+            } else if (i + 1 < call.size() && !hasIdleTime && call.is(i, "FREQ")) {
+                within(call, ++i, 255, "FREQ value, must be >= 0 and <= 255");
+                hasFrequency = true;
+            } else {
+                throw CommandException.syntax();
+            }
+        }
+        KeyView view = call.view();
+        byte[] key = call.key(1);
+        if (!replaces && view.find(key) != null) {
+            throw new CommandException("BUSYKEY Target key name already exists.");
+        }
+        long micros = StringCommands.micros(within(call, 2, Long.MAX_VALUE, "TTL value, must be >= 0"), false);
+        check(view, call.bytes(3));
+        store(view, key, call.bytes(3));
+        if (micros > 0) {
+            Expiry expiry = absolute ? Expiry.at(micros) : Expiry.in(micros);
+            var _ = new Operation.Expire(key, expiry, Operation.Expire.Deadlines.ALWAYS, null).apply(view);
+        }
+        out.ok();
+    }
+
+    private static long within(Call call, int index, long max, String invalid) {
+        long number = call.number(index);
+        if (number < 0 || number > max) {
+            throw new CommandException("ERR Invalid " + invalid);
+        }
+        return number;
+    }
+
+    /** Reads the whole payload, because a command that fails must have changed nothing. */
+    private static void check(KeyView view, byte[] payload) {
+        Costs.pass(view, 4L * payload.length);
+        if (!Payload.isIntact(payload)) {
+            throw new CommandException("ERR DUMP payload version or checksum are wrong");
+        }
+        try {
+            RdbInput in = open(view, payload);
+            ValueReader value = new ValueReader(in, in.unsignedByte());
+            long[] totalBytes = {0};
+            value.read(item -> {
+                long bytes = check(view, value.type(), item);
+                Costs.pass(view, bytes);
+                totalBytes[0] += ITEM_BYTES + bytes;
+                if (totalBytes[0] > RESTORED_BYTES_MAX) {
+                    throw new CommandException("ERR the value has more than 1 GiB. Use varve import redis://HOST");
+                }
+            });
+            if (totalBytes[0] == 0 || in.hasRemaining()) {
+                throw new RdbException(in.hasRemaining() ? "bytes follow the value" : "the collection is empty");
+            }
+        } catch (RdbException e) {
+            throw new CommandException("ERR Bad data format: " + e.getMessage());
+        }
+    }
+
+    /** Returns the size of the item. */
+    private static long check(KeyView view, KeyType type, List<byte[]> item) {
+        if (type == KeyType.ZSET && Doubles.parse(item.getLast()) == null) {
+            throw new RdbException("a score is not a number");
+        } else if (type == KeyType.HASH && item.size() > 2) {
+            throw new CommandException("ERR a field of the hash has a deadline, which Varve does not support");
+        }
+        long bytes = 0;
+        for (byte[] string : item) {
+            if (string.length > view.limits().valueBytesMax()) {
+                throw new CommandException(Plan.text(Result.Failure.TOO_LARGE));
+            }
+            bytes += string.length;
+        }
+        return bytes;
+    }
+
+    private static void store(KeyView view, byte[] key, byte[] payload) {
+        RdbInput in = open(view, payload);
+        ValueReader value = new ValueReader(in, in.unsignedByte());
+        if (value.type() == KeyType.STRING) {
+            value.read(item -> view.put(key, item.getFirst(), 0));
+        } else {
+            Rows rows = view.create(key, value.type());
+            value.read(item -> Items.of(value.type()).add(rows, List.of(item)));
+        }
+    }
+
+    /** Each part of the input holds or frees memory, so this also counts the work for parts that yield no item. */
+    private static RdbInput open(KeyView view, byte[] payload) {
+        return Payload.open(payload, bytes -> {
+            Costs.pass(view, Math.max(0, bytes));
+            view.hold(bytes);
+        });
+    }
+}

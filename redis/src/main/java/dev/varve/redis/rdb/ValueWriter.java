@@ -1,0 +1,68 @@
+package dev.varve.redis.rdb;
+
+import dev.varve.commands.operations.Rows;
+import dev.varve.redis.streams.Stream;
+import dev.varve.redis.types.ElementList;
+import dev.varve.redis.types.End;
+import dev.varve.redis.types.Hash;
+import dev.varve.redis.types.NamedCollection;
+import dev.varve.redis.types.SortedSet;
+import java.util.function.LongConsumer;
+
+/** Writes the dump of one value, with the oldest version that has its encoding. So older servers can read it too. */
+public final class ValueWriter {
+
+    private final LongConsumer memory;
+    private final RdbOutput out;
+
+    /** @param memory see {@link RdbOutput} */
+    public ValueWriter(LongConsumer memory) {
+        this.memory = memory;
+        this.out = new RdbOutput(memory);
+    }
+
+    public byte[] dump(byte[] string) {
+        return dump(Encoding.STRING, () -> out.string(string));
+    }
+
+    public byte[] dump(Rows rows) {
+        return switch (rows.type()) {
+            case LIST -> dump(Encoding.LIST, () -> list(new ElementList(rows)));
+            case SET -> dump(Encoding.SET, () -> members(NamedCollection.of(rows)));
+            case ZSET -> dump(Encoding.ZSET, () -> members(NamedCollection.of(rows)));
+            case HASH -> dump(Encoding.HASH, () -> members(NamedCollection.of(rows)));
+            case STREAM -> {
+                Stream stream = new Stream(rows);
+                yield dump(StreamWriter.encoding(stream), () -> new StreamWriter(out, memory).write(stream));
+            }
+            case STRING -> throw new IllegalArgumentException("a string has no rows");
+        };
+    }
+
+    private byte[] dump(Encoding encoding, Runnable contents) {
+        out.unsignedByte(encoding.number);
+        contents.run();
+        return Payload.seal(out, encoding.version);
+    }
+
+    private void list(ElementList list) {
+        out.length(list.size());
+        list.visit(End.FIRST, 0, list.size(), row -> {
+            out.string(row.value());
+            return true;
+        });
+    }
+
+    private void members(NamedCollection members) {
+        out.length(members.size());
+        members.forEach(row -> {
+            out.string(members.name(row));
+            if (members instanceof Hash) {
+                out.string(Hash.value(row));
+            } else if (members instanceof SortedSet) {
+                out.littleEndian(Double.doubleToLongBits(SortedSet.score(row)), Long.BYTES);
+            }
+            return true;
+        });
+    }
+}
