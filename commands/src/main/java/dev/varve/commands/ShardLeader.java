@@ -202,7 +202,7 @@ public final class ShardLeader {
                 throw new StoreException(StoreException.Kind.INVALID_ARGUMENT, "the cluster has no shards to trim");
             }
             write(
-                    frames -> Split.addTrim(frames, shard),
+                    frames -> Trim.addTo(frames, shard),
                     Long.MAX_VALUE,
                     write -> steps.later(() -> callback.accept(write.outcome())));
         });

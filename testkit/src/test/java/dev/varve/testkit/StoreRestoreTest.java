@@ -66,17 +66,7 @@ class StoreRestoreTest {
                 store.write(batch, Durability.ACCEPTED);
             }
             store.checkpoint(copy);
-            FileName name =
-                    Manifest.find(FileName.parseAll(machine.files().list(copy))).orElseThrow();
-            try (StoreFile file = machine.files().openForRead(copy.resolve(name.toString()))) {
-                backup = Manifest.scan(file, name).state().shipped();
-            }
-            for (FileName file : FileName.parseAll(machine.files().list(copy))) {
-                boolean data = file.kind() == FileKind.TABLE || file.kind() == FileKind.VALUES;
-                if (data || backup.segments().contains(file.id())) {
-                    FILES.put(file, machine.files().disk().bytes(copy.resolve(file.toString())));
-                }
-            }
+            backup = readCopy(machine, copy, FILES);
             for (int i = 1; i <= 20; i++) {
                 long first = MODEL.revision() + 1;
                 ByteBuffer payload = ByteBuffer.allocate(1 << 20).order(ByteOrder.LITTLE_ENDIAN);
@@ -90,6 +80,24 @@ class StoreRestoreTest {
                 ENTRIES.add(new LogEntry(RecordType.WRITES, index, 7, time, first, payload.flip()));
             }
         }
+    }
+
+    /** Returns the checkpoint of a copy of a store, and adds its files to a map. */
+    static ManifestState readCopy(SimulatedEnvironment machine, Path copy, Map<FileName, byte[]> files)
+            throws IOException {
+        List<FileName> names = FileName.parseAll(machine.files().list(copy));
+        FileName name = Manifest.find(names).orElseThrow();
+        ManifestState state;
+        try (StoreFile file = machine.files().openForRead(copy.resolve(name.toString()))) {
+            state = Manifest.scan(file, name).state().shipped();
+        }
+        for (FileName file : names) {
+            boolean data = file.kind() == FileKind.TABLE || file.kind() == FileKind.VALUES;
+            if (data || state.segments().contains(file.id())) {
+                files.put(file, machine.files().disk().bytes(copy.resolve(file.toString())));
+            }
+        }
+        return state;
     }
 
     /** Restores, and returns the files that it had to receive. */

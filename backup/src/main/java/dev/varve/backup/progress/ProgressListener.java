@@ -28,4 +28,30 @@ public interface ProgressListener {
 
     /** Reports an event that the operator should know, as a sentence. */
     default void note(String message) {}
+
+    /** Returns a listener whose tasks name their subject, such as "shard 3". */
+    default ProgressListener about(String subject) {
+        ProgressListener whole = this;
+        return new ProgressListener() {
+            @Override
+            public void begin(String task, long total, Unit unit) {
+                whole.begin(task + " of " + subject, total, unit);
+            }
+
+            @Override
+            public void advance(long amount) {
+                whole.advance(amount);
+            }
+
+            @Override
+            public void end() {
+                whole.end();
+            }
+
+            @Override
+            public void note(String message) {
+                whole.note(message);
+            }
+        };
+    }
 }

@@ -2,6 +2,7 @@ package dev.varve.backup.restore;
 
 import dev.varve.backup.catalog.ArchivedEntry;
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.EntryStream;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
@@ -31,12 +32,14 @@ public record LaterUsers(List<String> names, boolean complete) {
     /** Reads the whole archive after the moment. */
     public static LaterUsers find(OpenRepository repository, RestoredMoment moment, ProgressListener progress)
             throws IOException {
-        Catalog catalog = Catalog.read(repository);
-        List<Period> periods = catalog.periods().stream()
+        boolean sharded = ClusterCatalog.hasShards(repository);
+        Catalog catalog = sharded ? ClusterCatalog.read(repository).root() : Catalog.read(repository);
+        List<Period> later = catalog.periods().stream()
                 .filter(period -> period.incarnation() == moment.backup().incarnation()
                         && period.lastRevision() > moment.revision()
                         && !period.to().isBefore(moment.time()))
                 .toList();
+        List<Period> periods = sharded ? withoutRepetitions(later) : later;
         long afterIndex = Math.max(0, moment.index() - 1); // The last entry may have been restored in part.
         long totalBytes = 0;
         for (Period period : periods) {
@@ -63,6 +66,15 @@ public record LaterUsers(List<String> names, boolean complete) {
             }
         }
         return new LaterUsers(List.copyOf(names), complete);
+    }
+
+    /** With shards, each backup has a short period of its own, which mostly lies within that of the archive. */
+    private static List<Period> withoutRepetitions(List<Period> periods) {
+        return periods.stream()
+                .filter(period -> periods.stream()
+                        .noneMatch(other -> other.firstRevision() < period.firstRevision()
+                                && other.lastRevision() >= period.lastRevision()))
+                .toList();
     }
 
     private static long start(Period period, long afterIndex) {

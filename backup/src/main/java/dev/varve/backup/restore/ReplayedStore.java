@@ -2,6 +2,8 @@ package dev.varve.backup.restore;
 
 import dev.varve.backup.catalog.ArchivedEntry;
 import dev.varve.backup.catalog.EntryStream;
+import dev.varve.backup.catalog.Track;
+import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.DamagedObjectException;
@@ -28,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 
@@ -51,35 +54,26 @@ final class ReplayedStore implements Closeable {
     private final RestoreDirectory directory;
     private final StoreRestore store;
 
-    /** The wall-clock time of the last entry, or of the backup. */
-    private Instant time;
+    private final Reached reached;
 
-    /** The old cluster's wall clock less its cluster time. */
-    private long offsetMicros;
+    /**
+     * The end of a replay.
+     *
+     * @param micros the cluster time of the moment
+     * @param offsetMicros the old cluster's wall clock less its cluster time
+     */
+    private record Reached(RestoredMoment moment, long micros, long offsetMicros) {}
 
-    private final RestoredMoment moment;
-    private final long momentMicros;
+    @FunctionalInterface
+    private interface Replay {
+        Reached into(StoreRestore store) throws IOException;
+    }
 
-    private ReplayedStore(
-            Environment environment,
-            RestoreDirectory directory,
-            StoreRestore store,
-            RestorePlan plan,
-            RestorePlan.Pieces pieces,
-            ProgressListener progress)
-            throws IOException {
+    private ReplayedStore(Environment environment, RestoreDirectory directory, StoreRestore store, Reached reached) {
         this.environment = environment;
         this.directory = directory;
         this.store = store;
-        this.time = plan.backup().time();
-        this.offsetMicros = Times.micros(time) - plan.backup().clusterMicros();
-        replay(plan, pieces, progress);
-        LogState end = store.end();
-        this.moment = new RestoredMoment(plan.backup().name(), time, end.lastIndex(), end.nextRevision() - 1);
-        Instant lastTime = plan.lastTime();
-        Instant asked =
-                lastTime == null ? time : Times.earlier(lastTime, plan.period().to());
-        this.momentMicros = Math.max(end.timeMicros(), Times.micros(asked) - offsetMicros);
+        this.reached = reached;
     }
 
     private static StateOptions sizes(StoreOptions defaults) {
@@ -96,54 +90,95 @@ final class ReplayedStore implements Closeable {
     }
 
     /**
-     * Checks the directory, the moment, the objects and the free space. Only then does it download and replay. If a
-     * file of the backup is missing or damaged, an older backup and a longer replay may still give the same state.
+     * Checks the directory, the objects and the free space. Only then does it download and replay. If a file of the
+     * backup is missing or damaged, an older backup and a longer replay may still give the same state.
      *
      * @param path an empty directory, or that of an unfinished restore
      */
     static ReplayedStore open(
-            OpenRepository repository, Environment environment, Path path, Moment moment, ProgressListener progress)
+            RestorePlan newest, Moment moment, Environment environment, Path path, ProgressListener progress)
             throws IOException {
         RestoreDirectory.requireEmpty(environment.files(), path);
-        RestorePlan plan = RestorePlan.find(repository, moment, progress);
+        OpenRepository repository = newest.catalog().repository();
         Set<BackupFile> usable = new HashSet<>(repository.files().keySet());
-        while (true) {
+        for (RestorePlan next = newest; ; ) {
+            RestorePlan plan = next;
             try {
-                return open(repository, environment, path, plan, usable, progress);
+                Description description = repository.description(plan.backup().name());
+                requireFiles(description, usable);
+                RestorePlan.Pieces pieces = plan.pieces();
+                Replay replay = store -> replay(plan, pieces, store, progress);
+                return open(repository, description, pieces.sizeBytes(), replay, environment, path, progress);
             } catch (DamagedObjectException e) {
                 BackupFile file = BackupFile.parse(e.object());
                 if (file == null || moment instanceof Moment.OfBackup) {
                     throw e;
                 }
                 usable.remove(file);
-                plan = plan.fromOlderBackup(usable).orElseThrow(() -> e);
-                progress.note("Warning: " + e.getMessage() + " The restore starts from the older backup "
-                        + plan.backup().name() + ", and reaches the same state.");
+                next = plan.fromOlderBackup(usable).orElseThrow(() -> e);
+                progress.note(fallback(e, next.backup()));
             }
         }
     }
 
+    /** Like the other method, for one group of a cluster with shards. Its foreign keys are still there. */
+    static ReplayedStore open(
+            ClusterPlan plan, int shard, Environment environment, Path path, ProgressListener listener)
+            throws IOException {
+        ProgressListener progress = listener.about(ClusterPlan.name(shard));
+        List<Track> tracks = plan.tracks(shard);
+        for (int i = 0; ; i++) {
+            Track track = tracks.get(i);
+            OpenRepository repository = track.baseRepository();
+            long archiveBytes = plan.archiveBytes(track);
+            Replay replay = store -> {
+                progress.begin("Replaying the log", archiveBytes, ProgressListener.Unit.BYTES);
+                plan.replay(track, store, progress);
+                return new Reached(plan.moment(), plan.micros(), plan.offsetMicros());
+            };
+            try {
+                Description description = repository.description(track.base().name());
+                requireFiles(description, repository.files().keySet());
+                return open(repository, description, archiveBytes, replay, environment, path, progress);
+            } catch (DamagedObjectException e) {
+                if (BackupFile.parse(e.object()) == null) {
+                    throw e;
+                } else if (i + 1 == tracks.size()) {
+                    throw e.in(repository.shard());
+                }
+                progress.note(
+                        fallback(e.in(repository.shard()), tracks.get(i + 1).base()));
+            }
+        }
+    }
+
+    private static String fallback(DamagedObjectException damage, Backup older) {
+        return "Warning: " + damage.getMessage() + " The restore starts from the older backup " + older.name()
+                + ", and reaches the same state.";
+    }
+
     private static ReplayedStore open(
             OpenRepository repository,
+            Description description,
+            long archiveBytes,
+            Replay replay,
             Environment environment,
             Path path,
-            RestorePlan plan,
-            Set<BackupFile> usable,
             ProgressListener progress)
             throws IOException {
-        Description description = repository.description(plan.backup().name());
+        Backup backup = description.backup();
         ManifestState manifest = description.state();
-        requireFiles(description, usable);
-        RestorePlan.Pieces pieces = plan.pieces();
-        requireSpace(environment, path, plan.backup().sizeBytes(), pieces.sizeBytes(), progress);
+        long available = RestoreDirectory.availableBytes(environment.files(), path);
+        requireSpace(available, path, backup.sizeBytes(), archiveBytes, progress);
 
-        String source = repository.id() + "-" + plan.backup().name();
+        String source =
+                repository.id() + "-" + backup.name() + (repository.shard() == 0 ? "" : "-" + repository.shard());
         RestoreDirectory directory = RestoreDirectory.lock(environment, path, source, manifest);
         StoreRestore store = null;
         try {
             download(repository, description, directory, progress);
             store = StoreRestore.open(directory, SIZES);
-            return new ReplayedStore(environment, directory, store, plan, pieces, progress);
+            return new ReplayedStore(environment, directory, store, replay.into(store));
         } catch (IOException | RuntimeException | Error e) {
             try (directory;
                     var _ = store) {
@@ -160,10 +195,8 @@ final class ReplayedStore implements Closeable {
         }
     }
 
-    private static void requireSpace(
-            Environment environment, Path path, long backupBytes, long archiveBytes, ProgressListener progress)
+    static void requireSpace(long available, Path path, long backupBytes, long archiveBytes, ProgressListener progress)
             throws IOException {
-        long available = RestoreDirectory.availableBytes(environment.files(), path);
         long needed = backupBytes + Math.min(archiveBytes, REPLAY_BYTES_CERTAIN) + SPARE_BYTES;
         String has = String.format(Locale.ROOT, "disk of %s has %,d MiB free", path, available / MIB);
         if (available < needed) {
@@ -207,24 +240,37 @@ final class ReplayedStore implements Closeable {
         }
     }
 
-    private void replay(RestorePlan plan, RestorePlan.Pieces pieces, ProgressListener progress) throws IOException {
-        if (store.end().lastIndex() >= pieces.lastIndex()) {
-            return;
+    private static Reached replay(
+            RestorePlan plan, RestorePlan.Pieces pieces, StoreRestore store, ProgressListener progress)
+            throws IOException {
+        Instant time = plan.backup().time();
+        long offsetMicros = plan.backup().offsetMicros();
+        Instant lastTime = plan.lastTime();
+        if (store.end().lastIndex() < pieces.lastIndex()) {
+            progress.begin("Replaying the log", pieces.sizeBytes(), ProgressListener.Unit.BYTES);
         }
-        progress.begin("Replaying the log", pieces.sizeBytes(), ProgressListener.Unit.BYTES);
         // The store of an empty backup has written its own first entry, which has no client write either.
         EntryStream entries = plan.catalog().entries(plan.period(), store.end().lastIndex(), progress);
-        Instant lastTime = plan.lastTime();
         while (store.end().lastIndex() < pieces.lastIndex()
                 && (lastTime != null || store.end().nextRevision() <= plan.lastRevision())) {
             ArchivedEntry archived = entries.next();
-            if (archived == null || (lastTime != null && archived.time().isAfter(lastTime))) {
-                return;
+            if (archived == null
+                    || (lastTime != null && archived.time().isAfter(lastTime))
+                    || (store.end().nextRevision() > plan.lastRevision()
+                            && archived.entry().lastRevision() > plan.lastRevision())) {
+                break;
             }
             store.replay(archived.entry(), plan.lastRevision());
             time = archived.time();
             offsetMicros = archived.offsetMicros();
         }
+        LogState end = store.end();
+        Instant asked =
+                lastTime == null ? time : Times.earlier(lastTime, plan.period().to());
+        return new Reached(
+                new RestoredMoment(plan.backup().name(), time, end.lastIndex(), end.nextRevision() - 1),
+                Math.max(end.timeMicros(), Times.micros(asked) - offsetMicros),
+                offsetMicros);
     }
 
     StoreRestore store() {
@@ -232,12 +278,12 @@ final class ReplayedStore implements Closeable {
     }
 
     RestoredMoment moment() {
-        return moment;
+        return reached.moment;
     }
 
     /** Returns the cluster time of the moment. */
     long momentMicros() {
-        return momentMicros;
+        return reached.micros;
     }
 
     /**
@@ -245,7 +291,7 @@ final class ReplayedStore implements Closeable {
      * stays ahead. One that was behind jumps to the wall clock.
      */
     long nowMicros() {
-        return Math.max(momentMicros, environment.wallMicros() - Math.min(0, offsetMicros));
+        return Math.max(reached.micros, environment.wallMicros() - Math.min(0, reached.offsetMicros));
     }
 
     @Override

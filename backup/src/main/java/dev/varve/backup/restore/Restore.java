@@ -1,5 +1,7 @@
 package dev.varve.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.progress.ProgressListener;
@@ -8,6 +10,7 @@ import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserRow;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.UnusableDirectoryException;
 import dev.varve.storage.format.FrameEncoder;
@@ -20,10 +23,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a new store from a repository. The store belongs to a single server and is a new incarnation. A failed restore
- * leaves a directory that servers refuse, and that the same call continues.
+ * Makes a new incarnation from a repository: the store of a single server, or a node of a cluster with shards if the
+ * moment had shards. A failed restore leaves a directory that servers refuse, and that the same call continues.
  */
 public final class Restore {
 
@@ -49,8 +53,46 @@ public final class Restore {
             RestoreOptions options,
             ProgressListener progress)
             throws IOException {
-        try (ReplayedStore replayed =
-                ReplayedStore.open(repository, environment, directory, options.moment(), progress)) {
+        return requireNonNull(run(repository, environment, directory, options, null, progress));
+    }
+
+    /**
+     * Restores the part of one machine.
+     *
+     * @param cluster null if this is the only machine, and its node may have any name
+     * @return null if the moment had no shards, so that the first node restores everything, and this is another one
+     */
+    public static @Nullable RestoreResult run(
+            OpenRepository repository,
+            Environment environment,
+            Path directory,
+            RestoreOptions options,
+            @Nullable NewCluster cluster,
+            ProgressListener progress)
+            throws IOException {
+        try {
+            NodeRestore.requireEmpty(environment.files(), directory);
+            return switch (Plan.find(repository, options.moment(), progress)) {
+                case ClusterPlan plan ->
+                    new ClusterRestore(plan, cluster, options, environment, progress).run(directory);
+                case RestorePlan plan ->
+                    cluster == null || cluster.isFirst()
+                            ? restore(plan, environment, directory, options, progress)
+                            : null;
+            };
+        } catch (IOException e) {
+            throw explained(e, directory);
+        }
+    }
+
+    private static RestoreResult restore(
+            RestorePlan plan,
+            Environment environment,
+            Path directory,
+            RestoreOptions options,
+            ProgressListener progress)
+            throws IOException {
+        try (ReplayedStore replayed = ReplayedStore.open(plan, options.moment(), environment, directory, progress)) {
             StoreRestore store = replayed.store();
             int users = countUsers(store.state());
             deleteRows(store, options.dropUsers());
@@ -58,9 +100,7 @@ public final class Restore {
             long incarnation = store.state().manifestState().identity().incarnation();
             store.finish();
             return new RestoreResult(
-                    replayed.moment(), incarnation, deadlines.deletedKeys(), deadlines.expiringKeys(), users);
-        } catch (IOException e) {
-            throw explained(e, directory);
+                    replayed.moment(), incarnation, deadlines.deletedKeys(), deadlines.expiringKeys(), users, null);
         }
     }
 
@@ -69,7 +109,7 @@ public final class Restore {
         return RestoreDirectory.hasStore(environment.files(), directory);
     }
 
-    private static int countUsers(StateMachine state) throws IOException {
+    static int countUsers(StateMachine state) throws IOException {
         byte[] anonymous = UserRow.key(User.ANONYMOUS);
         int users = 0;
         try (RangeReader rows = SystemTable.USERS.rows(state)) {
@@ -86,7 +126,7 @@ public final class Restore {
         for (SystemTable table :
                 List.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.CATALOGUE, SystemTable.USERS)) {
             if ((table != SystemTable.USERS || dropUsers) && !table.isEmpty(store.state())) {
-                table.deleteBefore(table.end(), frames);
+                table.delete(frames);
             }
         }
         if (frames.frames() > 0) {

@@ -1,6 +1,7 @@
 package dev.varve.backup.restore;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
@@ -42,7 +43,7 @@ record RestorePlan(
         Period period,
         Backup backup,
         long lastRevision,
-        @Nullable Instant lastTime) {
+        @Nullable Instant lastTime) implements Plan {
 
     /** Commands print times in milliseconds. A printed start or end of a period counts as part of it. */
     private static final Duration ROUNDING = Duration.ofNanos(999_999);
@@ -69,14 +70,21 @@ record RestorePlan(
             case Moment.AtTime(Instant time)
             when isAfterTheEnd(catalog, time) -> {
                 RestorePlan plan = latest(catalog, ends, progress);
-                progress.note("Warning: the repository ends at " + Times.show(last.to()) + ", before "
-                        + Times.show(time) + ". Its last write is restored.");
+                progress.note(endsBefore(last, time));
                 yield plan;
             }
-            case Moment.AtTime(Instant time) -> atTime(catalog, time);
+            case Moment.AtTime(Instant time) -> {
+                Period period = periodWith(catalog.periods(), time);
+                yield atTime(catalog, period, time, period.lastRevision());
+            }
             case Moment.AtRevision revision -> atRevision(catalog, revision, progress);
             case Moment.OfBackup(BackupName name) -> ofBackup(catalog, name);
         };
+    }
+
+    static String endsBefore(Moments last, Instant time) {
+        return "Warning: the repository ends at " + Times.show(last.to()) + ", before " + Times.show(time)
+                + ". Its last write is restored.";
     }
 
     /** The last period may be dated too early. An earlier time must not restore it then. */
@@ -88,12 +96,12 @@ record RestorePlan(
                         .noneMatch(period -> period.incarnation() == last.incarnation() && covers(period, time));
     }
 
-    private static boolean covers(Period period, Instant time) {
+    static boolean covers(Moments period, Instant time) {
         return !time.isBefore(period.from().minus(ROUNDING))
                 && !time.isAfter(period.to().plus(ROUNDING));
     }
 
-    private static List<PieceName> timelineEnds(OpenRepository repository) throws IOException {
+    static List<PieceName> timelineEnds(OpenRepository repository) throws IOException {
         List<PieceName> ends = new ArrayList<>();
         for (Timeline timeline : Timeline.list(repository.objects())) {
             for (long group : timeline.groups().reversed()) {
@@ -166,34 +174,36 @@ record RestorePlan(
         return catalog.lineage().rank(incarnation) > catalog.lineage().rank(period.incarnation());
     }
 
-    private static RestorePlan atTime(Catalog catalog, Instant time) throws IOException {
-        List<Period> periods = catalog.periods().stream()
-                .filter(period -> covers(period, time))
-                .toList();
+    /** Returns the one period that covers a time. */
+    static <P extends Moments> P periodWith(List<P> all, Instant time) throws BackupException {
+        List<P> periods = all.stream().filter(period -> covers(period, time)).toList();
         if (periods.isEmpty()) {
             throw notCovered(
                     "The time " + Times.show(time),
-                    catalog.periods().stream()
-                            .filter(period -> period.to().isBefore(time))
-                            .max(Comparator.comparing(Period::to)),
-                    catalog.periods().stream()
+                    all.stream().filter(period -> period.to().isBefore(time)).max(Comparator.comparing(Moments::to)),
+                    all.stream()
                             .filter(period -> period.from().isAfter(time))
-                            .min(Comparator.comparing(Period::from)));
+                            .min(Comparator.comparing(Moments::from)));
         }
         if (periods.size() > 1) {
             throw new BackupException("Several timelines cover " + Times.show(time) + ": "
                     + periods.stream().map(RestorePlan::revisions).collect(Collectors.joining(", and "))
                     + ". Give a revision with --to; 'varve backup log' shows them.");
         }
-        Period period = periods.getFirst();
+        return periods.getFirst();
+    }
+
+    static RestorePlan atTime(Catalog catalog, Period period, Instant time, long lastRevision) throws IOException {
         Backup backup = period.backups().getFirst();
         for (Backup later : period.backups().reversed()) {
-            if (!later.time().isAfter(time) && endsBefore(catalog, period, later, time)) {
+            if (!later.time().isAfter(time)
+                    && later.revision() <= lastRevision
+                    && endsBefore(catalog, period, later, time)) {
                 backup = later;
                 break;
             }
         }
-        return new RestorePlan(catalog, period, backup, period.lastRevision(), time);
+        return new RestorePlan(catalog, period, backup, lastRevision, time);
     }
 
     /** A backup has the time of its node, whose clock may be behind the leader's. So this checks by the archive. */
@@ -210,31 +220,38 @@ record RestorePlan(
                         <= Times.micros(time);
     }
 
-    private static RestorePlan atRevision(Catalog catalog, Moment.AtRevision moment, ProgressListener progress)
-            throws BackupException {
+    /** Returns the periods that have a revision; at least one. */
+    static <P extends Moments> List<P> periodsWith(List<P> all, Moment.AtRevision moment) throws BackupException {
         long revision = moment.revision();
-        String text = BackupName.revisionText(moment.incarnation(), revision);
-        List<Period> same = catalog.periods().stream()
+        List<P> same = all.stream()
                 .filter(period -> period.incarnation() == moment.incarnation())
                 .toList();
         if (same.isEmpty()) {
             throw new BackupException("The repository has no backup of the incarnation "
                     + BackupName.incarnationText(moment.incarnation()) + ". Its latest moment is "
-                    + end(catalog.periods().getLast()) + ".");
+                    + end(all.getLast()) + ".");
         }
-        List<Period> periods = same.stream()
+        List<P> periods = same.stream()
                 .filter(period -> period.firstRevision() <= revision && revision <= period.lastRevision())
                 .toList();
         if (periods.isEmpty()) {
             throw notCovered(
-                    "The state after revision " + text,
+                    "The state after revision " + BackupName.revisionText(moment.incarnation(), revision),
                     same.stream()
                             .filter(period -> period.lastRevision() < revision)
-                            .max(Comparator.comparingLong(Period::lastRevision)),
+                            .max(Comparator.comparingLong(Moments::lastRevision)),
                     same.stream()
                             .filter(period -> period.firstRevision() > revision)
-                            .min(Comparator.comparingLong(Period::firstRevision)));
+                            .min(Comparator.comparingLong(Moments::firstRevision)));
         }
+        return periods;
+    }
+
+    private static RestorePlan atRevision(Catalog catalog, Moment.AtRevision moment, ProgressListener progress)
+            throws BackupException {
+        long revision = moment.revision();
+        String text = BackupName.revisionText(moment.incarnation(), revision);
+        List<Period> periods = periodsWith(catalog.periods(), moment);
         Period period = periods.getLast();
         if (periods.size() > 1) {
             progress.note("Warning: several timelines have the revision " + text + ". The one that ends at "
@@ -263,7 +280,8 @@ record RestorePlan(
         throw new BackupException("The repository has no backup " + name + ". 'varve backup list' shows its backups.");
     }
 
-    private static BackupException notCovered(String moment, Optional<Period> before, Optional<Period> after) {
+    private static BackupException notCovered(
+            String moment, Optional<? extends Moments> before, Optional<? extends Moments> after) {
         String where = before.isEmpty()
                 ? " is before the first backup."
                 : after.isEmpty() ? " is after the end of the repository." : " is in a gap of the repository.";
@@ -275,19 +293,19 @@ record RestorePlan(
                 + String.join(" and ", nearest) + ".");
     }
 
-    private static String start(Period period) {
+    private static String start(Moments period) {
         return option(period, period.firstRevision(), period.from());
     }
 
-    private static String end(Period period) {
+    static String end(Moments period) {
         return option(period, period.lastRevision(), period.to());
     }
 
-    private static String option(Period period, long revision, Instant time) {
+    private static String option(Moments period, long revision, Instant time) {
         return "--to " + BackupName.revisionText(period.incarnation(), revision) + " (" + Times.show(time) + ")";
     }
 
-    private static String revisions(Period period) {
+    private static String revisions(Moments period) {
         return BackupName.revisionText(period.incarnation(), period.firstRevision()) + " to "
                 + BackupName.revisionText(period.incarnation(), period.lastRevision());
     }
@@ -323,7 +341,7 @@ record RestorePlan(
         long revision = backup.revision();
         long sizeBytes = 0;
         PieceStream pieces = catalog.pieces(period, index);
-        boolean complete = lastTime == null && backup.revision() >= lastRevision;
+        boolean complete = lastTime == null && backup.settledRevision() >= lastRevision;
         while (!complete) {
             StoredPiece piece = pieces.next();
             if (piece == null) {

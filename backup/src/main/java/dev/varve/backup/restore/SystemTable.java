@@ -1,13 +1,22 @@
 package dev.varve.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.commands.shards.DecisionRow;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.PreparedRow;
+import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 
 /** The tables of the system keyspace that a restore changes. {@code docs/formats/requests.md} has their formats. */
 enum SystemTable {
@@ -15,11 +24,22 @@ enum SystemTable {
     USERS(UserRows.KIND),
     DEADLINES(4),
     ADDRESSES(7),
+    DESCRIPTORS(Descriptor.KIND),
+
+    /** The prepared rows and the decision rows of writes across shards. */
+    ATTEMPTS(PreparedRow.KIND, DecisionRow.KIND),
+
+    /** The settings of the balancer, and the drained nodes. They follow the row with the number of replicas. */
+    BALANCER(new byte[] {12, 0}, 12),
+    SHARDS(RestoredRow.KIND),
+    JOBS(15),
 
     /** The catalogue of shards and its jobs. A moment just before shards were enabled has the job that does so. */
     CATALOGUE(12, 15);
 
-    private final byte kind;
+    @SuppressWarnings("ImmutableEnumChecker") // Only copies leave this class.
+    private final byte[] start;
+
     private final byte lastKind;
 
     SystemTable(int kind) {
@@ -27,12 +47,16 @@ enum SystemTable {
     }
 
     SystemTable(int kind, int lastKind) {
-        this.kind = (byte) kind;
+        this(new byte[] {(byte) kind}, lastKind);
+    }
+
+    SystemTable(byte[] start, int lastKind) {
+        this.start = start;
         this.lastKind = (byte) lastKind;
     }
 
     byte[] start() {
-        return new byte[] {kind};
+        return start.clone();
     }
 
     byte[] end() {
@@ -49,10 +73,27 @@ enum SystemTable {
         }
     }
 
+    /** Returns the values of the rows that are visible now. They must be few. */
+    List<byte[]> values(StateMachine state) throws IOException {
+        List<byte[]> values = new ArrayList<>();
+        try (RangeReader rows = rows(state)) {
+            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
+                values.add(requireNonNull(state.get(Frames.SYSTEM, row.key(), rows.revision(), false))
+                        .value());
+            }
+        }
+        return values;
+    }
+
     boolean isEmpty(StateMachine state) throws IOException {
         try (RangeReader rows = rows(state)) {
             return rows.next() == null;
         }
+    }
+
+    /** Lets a write delete all rows. */
+    void delete(FrameEncoder frames) {
+        deleteBefore(end(), frames);
     }
 
     /** Lets a write delete the rows before a key. */

@@ -10,12 +10,15 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
 import dev.varve.backup.restore.RestoreOptions;
+import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.files.NodeRestore;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -113,28 +116,50 @@ public final class Drill {
     }
 
     private void restoreAndScrub(OpenRepository repository, Path directory) throws IOException {
-        RestoredMoment moment = Restore.run(
-                        repository,
-                        context.environment(),
-                        directory,
-                        RestoreOptions.to(Moment.LATEST),
-                        context.progress())
-                .moment();
+        Environment environment = context.environment();
+        RestoreResult result =
+                Restore.run(repository, environment, directory, RestoreOptions.to(Moment.LATEST), context.progress());
+        RestoredMoment moment = result.moment();
         restored = moment;
-        try (Store store = Store.open(directory, OPTIONS, context.environment())) {
+        if (result.share() != null) {
+            for (Path replica : NodeRestore.stores(environment, directory)) {
+                try (Store store = Store.member(replica, OPTIONS, environment, () -> {
+                    throw new BackupException("The restored store " + replica + " is missing.");
+                })) {
+                    check(store);
+                }
+            }
+            return;
+        }
+        try (Store store = Store.open(directory, OPTIONS, environment)) {
             if (store.revision() < moment.revision()) {
                 throw new BackupException("The restored store opens at revision " + store.revision()
                         + ", but must have revision " + moment.revision() + ".");
             }
-            untilOpen = sinceStart();
-            ScrubStatus status = scrub(store);
-            scrub = status;
-            if (status.found() > 0) {
-                throw new BackupException("The scrub of the restored store has found damage"
-                        + (status.damages().isEmpty()
-                                ? ""
-                                : " in " + status.damages().getFirst()) + ".");
-            }
+            check(store);
+        }
+    }
+
+    /** Scrubs a store, and adds its files to those of the stores before. */
+    private void check(Store store) throws IOException {
+        untilOpen = untilOpen == null ? sinceStart() : untilOpen;
+        ScrubStatus status = scrub(store);
+        ScrubStatus before = scrub;
+        scrub = before == null
+                ? status
+                : new ScrubStatus(
+                        false,
+                        status.passes(),
+                        before.files() + status.files(),
+                        before.bytes() + status.bytes(),
+                        status.found(),
+                        status.repaired(),
+                        status.damages());
+        if (status.found() > 0) {
+            throw new BackupException("The scrub of the restored store has found damage"
+                    + (status.damages().isEmpty()
+                            ? ""
+                            : " in " + status.damages().getFirst()) + ".");
         }
     }
 

@@ -44,6 +44,9 @@ final class LostKeys {
             Pause.checkInterrupt();
             RestoredKey next = restored.next();
             if (next == null) {
+                if (chunk.isEmpty() && restored.nextShard()) { // The rows of a chunk are read from its shard.
+                    continue;
+                }
                 break;
             }
             RestoredKey key = renamed(next, from, to);

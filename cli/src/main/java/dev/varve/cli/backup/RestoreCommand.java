@@ -1,12 +1,14 @@
 package dev.varve.cli.backup;
 
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener.Unit;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.DeadlinePolicy;
 import dev.varve.backup.restore.LaterUsers;
 import dev.varve.backup.restore.Moment;
+import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.Restore;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
@@ -25,6 +27,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -51,11 +54,13 @@ import picocli.CommandLine.TypeConversionException;
             "",
             "Examples:",
             "  varve restore /mnt/backup --data /var/lib/varve --to 2026-12-23T10:00:00Z",
+            "  varve restore /mnt/backup --data /var/lib/varve --nodes a,b,c --node-id b --restore-id friday",
             "  varve restore /mnt/backup --prefix orders/ --into http://127.0.0.1:8080"
         })
 public final class RestoreCommand implements Callable<Integer> {
 
-    private static final List<String> OF_DATA = List.of("--if-empty", "--drop-users");
+    private static final List<String> OF_DATA =
+            List.of("--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id");
     private static final List<String> OF_INTO =
             List.of("--prefix", "--all", "--overwrite", "--merge", "--as", "--list", "--yes", "--work-dir");
 
@@ -92,6 +97,26 @@ public final class RestoreCommand implements Callable<Integer> {
     private boolean dropUsers;
 
     @Option(
+            names = "--nodes",
+            paramLabel = "NAMES",
+            description = "With --data: the names of all nodes onto which shards are restored, separated by commas."
+                    + " Each of these machines runs the command. Default: only this one.")
+    private @Nullable String nodes;
+
+    @Option(
+            names = "--node-id",
+            paramLabel = "NAME",
+            description = "With --data: the name of this machine's node, if the moment has shards. Default: the name"
+                    + " of the node that was backed up.")
+    private @Nullable String nodeId;
+
+    @Option(
+            names = "--restore-id",
+            paramLabel = "ID",
+            description = "With --nodes: a word that is new for this restore, and the same on all machines.")
+    private @Nullable String restoreId;
+
+    @Option(
             names = "--into",
             paramLabel = "URL",
             description = "Put keys back into this server or cluster. Separate several URLs by commas.")
@@ -125,8 +150,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--work-dir",
             paramLabel = "DIR",
-            description = "With --into: where to keep a copy of the whole store while the command runs. Default:"
-                    + " the environment variable TMPDIR, or /tmp.")
+            description = "With --into: where to keep a copy of the whole store, or of one shard, while the command"
+                    + " runs. Default: the environment variable TMPDIR, or /tmp.")
     private @Nullable Path workDirectory;
 
     @Mixin
@@ -166,6 +191,10 @@ public final class RestoreCommand implements Callable<Integer> {
         if (moment instanceof Moment.AtTime at) {
             String given = spec.findOption("--to").originalStringValues().getLast();
             Reports.sayTime(console, "--to", given, at.time());
+            if (nodes != null && nodes.contains(",") && given.strip().matches("(?is)now|.*\\sago")) {
+                throw new Usage("Each machine would restore another moment. Give all of them --to "
+                        + Times.show(at.time()) + ".");
+            }
         }
         RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
         if (data != null && into == null) {
@@ -187,10 +216,25 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
+    private @Nullable NewCluster newCluster() {
+        if (nodeId == null) {
+            if (nodes != null || restoreId != null) {
+                throw new Usage("Name this machine's node with --node-id.");
+            }
+            return null;
+        }
+        try {
+            return new NewCluster(List.of((nodes == null ? nodeId : nodes).split(",", -1)), nodeId, restoreId);
+        } catch (IllegalArgumentException e) {
+            throw new Usage(String.valueOf(e.getMessage()));
+        }
+    }
+
     private int restoreStore(Environment environment, Path directory, RestoreOptions options) throws IOException {
         if (directory.toString().isEmpty()) {
             throw new Usage("--data is empty. Name the directory of the new store.");
         }
+        NewCluster cluster = newCluster();
         RestoreReport report = new RestoreReport(console, output.format());
         if (ifEmpty && Restore.hasStore(environment, directory)) {
             report.skipped(directory);
@@ -203,7 +247,11 @@ public final class RestoreCommand implements Callable<Integer> {
                     new Interruptible(console, "The restore is not finished. Repeat the command to continue it.")) {
                 RestoreResult result;
                 try (TaskProgress progress = new TaskProgress(console)) {
-                    result = Restore.run(open, environment, directory.toAbsolutePath(), options, progress);
+                    result = Restore.run(open, environment, directory.toAbsolutePath(), options, cluster, progress);
+                }
+                if (result == null) {
+                    report.leftToFirst(Objects.requireNonNull(cluster).first());
+                    return ExitCode.OK;
                 }
                 signals.setMessage("The store is restored, and can be started. Give 'varve backup' the option --accept "
                         + BackupName.incarnationText(result.incarnation()) + ".");
@@ -212,7 +260,8 @@ public final class RestoreCommand implements Callable<Integer> {
                         environment,
                         directory.toAbsolutePath(),
                         result.moment().time());
-                LaterUsers later = dropUsers ? new LaterUsers(List.of(), true) : laterUsers(open, result);
+                LaterUsers later =
+                        dropUsers || !result.hasUsers() ? new LaterUsers(List.of(), true) : laterUsers(open, result);
                 var _ = Thread.interrupted(); // An interrupt could close standard output.
                 report.restored(result, options, later, environment.wallClock().instant());
                 console.out().flush();
@@ -258,6 +307,7 @@ public final class RestoreCommand implements Callable<Integer> {
                 try (TaskProgress progress = (list || merge) && console.outTerminal()
                         ? TaskProgress.withoutBar(console)
                         : new TaskProgress(console)) {
+                    restored.noteTo(progress);
                     progress.begin(yes ? "Putting keys back" : "Comparing", restored.count(), Unit.ITEMS);
                     KeyReturn keys = new KeyReturn(client, rules, lost, report, progress);
                     keys.run();

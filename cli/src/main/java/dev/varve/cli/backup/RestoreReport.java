@@ -4,6 +4,7 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.restore.DeadlinePolicy;
 import dev.varve.backup.restore.LaterUsers;
+import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import tools.jackson.core.JsonGenerator;
 
 /** Prints what a restore into a directory has done. */
@@ -31,6 +33,14 @@ final class RestoreReport {
         console.println(json ? "{\"restored\":false}" : directory + " has a store. Nothing was changed.");
     }
 
+    void leftToFirst(String first) throws IOException {
+        console.println(
+                json
+                        ? "{\"restored\":false}"
+                        : "The moment has no shards, so only node " + first + " restores it. Start that node with"
+                                + " --bootstrap, and this one empty and without.");
+    }
+
     void restored(RestoreResult result, RestoreOptions options, LaterUsers later, Instant now) throws IOException {
         String incarnation = BackupName.incarnationText(result.incarnation());
         if (json) {
@@ -38,9 +48,33 @@ final class RestoreReport {
             return;
         }
         print("restored", List.of(describe(result.moment(), now)));
+        RestoreResult.Share share = result.share();
+        if (share != null) {
+            print("shards", List.of(shards(share)));
+            print(
+                    "cluster",
+                    List.of(incarnation
+                            + (share.cluster().nodes().size() == 1 ? "" : "; all machines must print this number")));
+        }
         print("deadlines", deadlines(result, options.deadlines()));
-        print("users", options.dropUsers() ? droppedUsers(result.users()) : users(result.users(), later));
-        print("next", List.of("give 'varve backup' the option --accept " + incarnation));
+        if (result.hasUsers()) {
+            print("users", options.dropUsers() ? droppedUsers(result.users()) : users(result.users(), later));
+        }
+        String accept = "give 'varve backup' the option --accept " + incarnation;
+        print("next", share == null ? List.of(accept) : List.of(start(share.cluster()), accept));
+    }
+
+    private static String shards(RestoreResult.Share share) {
+        String ids = share.shards().stream().map(String::valueOf).collect(Collectors.joining(", "));
+        return share.shards().size() + " of " + share.allShards() + (ids.isEmpty() ? "" : ": " + ids)
+                + (share.cluster().isFirst() ? ", and the root" : "");
+    }
+
+    private static String start(NewCluster cluster) {
+        return "start this node with --node-id " + cluster.node()
+                + (cluster.nodes().size() == 1
+                        ? ", --raft and --peers"
+                        : ". The cluster begins when " + String.join(", ", cluster.nodes()) + " run");
     }
 
     private void printJson(RestoreResult result, RestoreOptions options, LaterUsers later, String incarnation)
@@ -53,6 +87,17 @@ final class RestoreReport {
             out.writeNumberProperty("deleted", result.deletedKeys());
             out.writeNumberProperty("kept", result.expiringKeys());
             out.writeEndObject();
+            RestoreResult.Share share = result.share();
+            if (share != null) {
+                out.writeStringProperty("node", share.cluster().node());
+                out.writeArrayPropertyStart("shards");
+                share.shards().forEach(out::writeNumber);
+                out.writeEndArray();
+                out.writeNumberProperty("allShards", share.allShards());
+            }
+            if (!result.hasUsers()) {
+                return;
+            }
             out.writeObjectPropertyStart("users");
             out.writeNumberProperty("kept", options.dropUsers() ? 0 : result.users());
             out.writeNumberProperty("deleted", options.dropUsers() ? result.users() : 0);

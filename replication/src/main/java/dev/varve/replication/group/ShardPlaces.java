@@ -11,6 +11,20 @@ public interface ShardPlaces {
     /** Returns the nodes that have a replica of a shard, or are about to get one. */
     List<String> nodes(int shard);
 
+    /** What the catalogue says about the restored store of a shard. */
+    enum Restored {
+        /** The shard has had no replica since the restore. */
+        AWAITED,
+        /** The shard has run with another copy. */
+        OUTDATED,
+        UNKNOWN
+    }
+
+    /** Returns whether a shard still awaits its restored store. */
+    default Restored restored(int shard) {
+        return Restored.UNKNOWN;
+    }
+
     /** Returns whether no node may join the cluster now, because shards are being enabled. */
     default boolean holdsJoins() {
         return false;

@@ -13,6 +13,7 @@ import dev.varve.replication.transport.TransportOptions;
 import dev.varve.replication.transport.TransportSecurity;
 import dev.varve.storage.files.Founder;
 import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.RestoreMark;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -54,6 +55,8 @@ import org.slf4j.LoggerFactory;
  * directory: an orchestrator may have restored the store from a backup while the cluster is only out of reach. While it
  * waits, it lets no other node found the cluster.
  *
+ * <p>A {@linkplain #foundsRestored restored node} of a cluster with shards accepts only the cluster of its restore.
+ *
  * <p>Must be closed when the store has been founded, before the node itself listens.
  */
 public final class ClusterDiscovery implements Founder, AutoCloseable {
@@ -80,6 +83,9 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
 
     /** Whether this node has the store of a single node. It then remains its own choice as {@link #founder}. */
     private boolean growing;
+
+    /** Null unless this node was restored with shards. */
+    private @Nullable RestoreMark restored;
 
     /**
      * The node that this one lets found the cluster, or null. It stays until that node says that it does not found one.
@@ -119,6 +125,24 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
         return search();
     }
 
+    /**
+     * Waits until a restored node may found its cluster, or finds it. Only the first node founds, and only if all other
+     * restored nodes say that they belong to no cluster. Each of them would know if the cluster had run before.
+     *
+     * @return false if the node must join
+     */
+    @SuppressWarnings("exports") // RestoreMark is exported to the modules that use this package.
+    public boolean foundsRestored(RestoreMark mark) throws IOException {
+        if (!mark.node().equals(options.node())) {
+            throw new IOException("the directory was restored for node '" + mark.node() + "', not for '"
+                    + options.node() + "': start it with --node-id " + mark.node() + ", or give another --data");
+        }
+        restored = mark;
+        letFound(mark.first(), true);
+        listen();
+        return search().votesForItself();
+    }
+
     private void listen() throws IOException {
         answering = RaftTransport.start(
                 new TransportIdentity(TransportIdentity.NO_CLUSTER, options.node()),
@@ -154,7 +178,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             if (found != null) {
                 return found;
             }
-            if (options.bootstrap() && areFree(answers) && areLettingFound(answers)) {
+            if (mayFound(answers)) {
                 return null;
             }
             String words = waitingFor(answers);
@@ -164,6 +188,17 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             }
             pause();
         }
+    }
+
+    private boolean mayFound(Answers answers) {
+        RestoreMark mark = restored;
+        if (mark == null) {
+            return options.bootstrap() && areFree(answers) && areLettingFound(answers);
+        }
+        return mark.first().equals(options.node())
+                && answers.free()
+                        .containsAll(mark.nodes().subList(1, mark.nodes().size()))
+                && areFree(answers);
     }
 
     private void checkNotStopped() throws InterruptedIOException {
@@ -178,11 +213,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     }
 
     private String waitingFor(Answers answers) {
-        StringBuilder words = new StringBuilder("the node waits for ")
-                .append(
-                        options.bootstrap()
-                                ? "more of the --peers to start, before it founds the cluster"
-                                : "a node of --peers that belongs to a cluster, or founds one (--bootstrap)");
+        StringBuilder words = new StringBuilder("the node waits for ").append(awaited());
         if (!answers.free().isEmpty()) {
             words.append("; these nodes are waiting too: ").append(String.join(", ", answers.free()));
         }
@@ -194,6 +225,19 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                 .forEach((address, trouble) ->
                         words.append("; ").append(address).append(": ").append(trouble));
         return words.toString();
+    }
+
+    private String awaited() {
+        RestoreMark mark = restored;
+        if (mark == null) {
+            return options.bootstrap()
+                    ? "more of the --peers to start, before it founds the cluster"
+                    : "a node of --peers that belongs to a cluster, or founds one (--bootstrap)";
+        }
+        return mark.first().equals(options.node())
+                ? "all restored nodes (" + String.join(", ", mark.nodes())
+                        + ") and most of the --peers to start, before it founds the cluster"
+                : "node '" + mark.first() + "' to found the restored cluster";
     }
 
     @Override
@@ -332,6 +376,9 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
 
     private Set<String> others() {
         Set<String> others = addresses.names();
+        if (restored != null) {
+            others.addAll(restored.nodes());
+        }
         others.remove(options.node());
         return others;
     }
@@ -350,10 +397,18 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             }
             try {
                 String cluster = enquiry.cluster(peer, address);
-                if (!cluster.equals(TransportIdentity.NO_CLUSTER)) {
+                RestoreMark mark = restored;
+                if (cluster.equals(TransportIdentity.NO_CLUSTER)) {
+                    free.add(peer);
+                } else if (mark == null || mark.incarnation() == MessageIds.incarnation(cluster)) {
                     return new Answers(new Found(peer, cluster, MessageIds.incarnation(cluster)), free, troubles);
+                } else {
+                    troubles.put(
+                            peer,
+                            "it belongs to the cluster " + cluster + ", but this node was restored for "
+                                    + MessageIds.cluster(mark.incarnation()) + ". Stop it if it is an old node."
+                                    + " Otherwise restore both with the same --to, --nodes and --restore-id");
                 }
-                free.add(peer);
             } catch (IOException | IllegalArgumentException e) {
                 troubles.put(peer, String.valueOf(e.getMessage()));
             }

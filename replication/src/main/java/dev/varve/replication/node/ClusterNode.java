@@ -22,6 +22,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.StoreListener;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.io.Environment;
@@ -168,6 +169,11 @@ public final class ClusterNode implements ServedStore {
 
     private RootReplica startReplica() throws IOException {
         TransportSecurity security = options.credentials().security(environment.random());
+        if (NodeRestore.awaitsStart(environment.files(), data)) {
+            try (ClusterDiscovery search = search(options, () -> false)) {
+                NodeRestore.start(environment, data, search::foundsRestored);
+            }
+        }
         Store store;
         try (ClusterDiscovery search = search(options, () -> false)) {
             store = Store.member(data, sizes, environment, search, parts.resources());

@@ -69,6 +69,10 @@ public final class ShardHost {
     /** Whether the node was sharded when its root started. A node that applies the first split is ready already. */
     private volatile boolean startedSharded;
 
+    /** The shards whose restored stores had never run when the root started. */
+    @GuardedBy("this")
+    private List<Integer> restored = List.of();
+
     /** Learns of the replicas on this node, also of the root. Is called by one thread at a time, and must not block. */
     public interface Listener {
 
@@ -381,7 +385,8 @@ public final class ShardHost {
         boolean splitBefore = replica.store().state().isSharded();
         List<Integer> found = node.directories().list();
         if (view == null) {
-            startedSharded = splitBefore || !found.isEmpty();
+            restored = node.directories().restored();
+            startedSharded = splitBefore || !found.isEmpty() || !restored.isEmpty();
         }
         if (splitBefore || !found.isEmpty()) {
             beSharded();
@@ -407,6 +412,7 @@ public final class ShardHost {
         RootView view = root;
         if (!sharded && open != null && view != null) {
             sharded = true;
+            new RestoredReplicas(restored, node, this, view, open.transport).start();
             open.transport.schedule(
                     () -> {
                         view.askForTime(open.transport);
@@ -528,6 +534,12 @@ public final class ShardHost {
                                     replica.peers().configuration().learners().stream())
                             .map(MessageIds::node)
                             .toList();
+        }
+
+        @Override
+        public Restored restored(int shard) {
+            ShardPlaces known = catalogue;
+            return known == null ? Restored.UNKNOWN : known.restored(shard);
         }
 
         @Override

@@ -2,6 +2,7 @@ package dev.varve.sharding.catalogue;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -199,6 +200,17 @@ public final class MapKeeper implements ShardPlaces {
     @Override
     public List<String> nodes(int shard) {
         return map.nodes(shard);
+    }
+
+    @Override
+    public Restored restored(int shard) {
+        Catalogue.Listed row = unreadable ? null : catalogue().listed(shard);
+        if (row == null) {
+            return Restored.UNKNOWN;
+        } else if (!RestoredRow.isAwaited(row.voters())) {
+            return Restored.OUTDATED;
+        }
+        return catalogue().jobOf(shard) == null ? Restored.AWAITED : Restored.UNKNOWN;
     }
 
     @Override

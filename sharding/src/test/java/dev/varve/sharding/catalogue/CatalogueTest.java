@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -75,5 +79,22 @@ class CatalogueTest {
         assertThat(catalogue.job(2)).as("it has ended last").isNotNull();
         assertThat(catalogue.nextJobNumber()).isEqualTo(101);
         assertThat(catalogue.nextShardId()).isEqualTo(3);
+    }
+
+    /** A restore reads and writes these rows without this module. */
+    @Test
+    void theRowOfARestoreIsAListedShardThatIsAwaited() throws IOException {
+        Descriptor root = Descriptor.UNSHARDED.split(null, 1, List.of("a:1"));
+        Descriptor shard = root.first(root.children().getFirst());
+        FrameCursor frame = FrameCursor.plain(
+                RestoredRow.addTo(new FrameEncoder(0), shard, "b").payload());
+        assertThat(frame.next()).isTrue();
+        Catalogue.Listed awaited = new Catalogue.Listed(shard, List.of("b:0"));
+
+        assertThat(frame.key()).isEqualTo(CatalogueRows.key(awaited));
+        assertThat(CatalogueRows.decode(frame.key(), frame.value())).isEqualTo(awaited);
+        assertThat(RestoredRow.descriptorIn(CatalogueRows.value(awaited))).isEqualTo(shard);
+        assertThat(RestoredRow.isAwaited(awaited.voters())).isTrue();
+        assertThat(RestoredRow.isAwaited(List.of("b:10"))).isFalse();
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.storage.engine;
 
+import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.LogOwner;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.StateListener;
@@ -10,6 +11,8 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.log.ClusterClock;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.log.LogState;
@@ -20,8 +23,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Builds a single server's store from the files of a backup and the entries that follow it. The store is open without
- * a jump of cluster time, and nothing in it expires.
+ * Builds a single server's store, or the first replica of a shard, from the files of a backup and the entries that
+ * follow it. The store is open without a jump of cluster time, and nothing in it expires.
  *
  * <p>The caller first {@linkplain #replay replays} archived entries, then {@linkplain #write writes} its own changes,
  * and then {@linkplain #finish finishes}. Entries are collected, so that many share one fsync. Used by one thread.
@@ -53,6 +56,11 @@ public final class StoreRestore implements Closeable {
     /** The end of the log, including the group. */
     private LogState end;
 
+    /** The index and the next revision after the last entry of the old log that was replayed, or skipped. */
+    private long oldIndex;
+
+    private long oldRevision;
+
     /** True once the replay has ended, and this store counts cluster time itself. */
     private boolean leads;
 
@@ -62,6 +70,8 @@ public final class StoreRestore implements Closeable {
         this.directory = directory;
         this.state = state;
         this.end = state.log().state();
+        this.oldIndex = end.lastIndex();
+        this.oldRevision = end.nextRevision();
     }
 
     /** Creates and opens the store in a directory that has received all files of its backup. */
@@ -83,16 +93,7 @@ public final class StoreRestore implements Closeable {
      * @throws CorruptionException if the entry does not follow the last one, or is damaged
      */
     public void replay(LogEntry entry, long lastRevision) throws IOException {
-        if (leads) {
-            throw new IllegalStateException("the replay has ended");
-        }
-        if (entry.index() != end.lastIndex() + 1 || entry.firstRevision() != end.nextRevision()) {
-            throw new CorruptionException(
-                    "the log archive",
-                    0,
-                    "found entry " + entry.index() + " with revision " + entry.firstRevision() + " instead of entry "
-                            + (end.lastIndex() + 1) + " with revision " + end.nextRevision());
-        }
+        follow(entry);
         ByteBuffer payload = entry.payload();
         FrameCursor frames = FrameCursor.trusted(payload); // The log verifies the checksums.
         long revision = entry.firstRevision() - 1;
@@ -104,6 +105,44 @@ public final class StoreRestore implements Closeable {
             }
         }
         append(entry.type(), entry.timeMicros(), payload);
+    }
+
+    /**
+     * Appends the writes of a shard's entry whose commit revision is not above a revision. The caller passes all
+     * entries until the old log has settled that revision.
+     *
+     * <p>A finish can follow writes that are left out. It depends on none of them, since its keys were locked from its
+     * prepare on, and that precedes the commit revision.
+     *
+     * @throws CorruptionException if the entry does not follow the last one, or is damaged
+     */
+    public void replayCommitted(LogEntry entry, long lastRevision) throws IOException {
+        follow(entry);
+        if (oldRevision - 1 <= lastRevision) {
+            append(entry.type(), entry.timeMicros(), entry.payload());
+        } else if (entry.type() == RecordType.WRITES) {
+            // Parts are void unless their commit follows.
+            boolean isPart = WriteParts.numberOf(entry.payload()) != WriteParts.NONE;
+            ByteBuffer kept = isPart ? entry.payload() : CommittedWrites.upTo(lastRevision, entry);
+            if (kept.limit() > 0) {
+                append(RecordType.WRITES, RevisionFrame.begins(kept) ? entry.timeMicros() : end.timeMicros(), kept);
+            }
+        }
+    }
+
+    private void follow(LogEntry entry) throws IOException {
+        if (leads) {
+            throw new IllegalStateException("the replay has ended");
+        }
+        if (entry.index() != oldIndex + 1 || entry.firstRevision() != oldRevision) {
+            throw new CorruptionException(
+                    "the log archive",
+                    0,
+                    "found entry " + entry.index() + " with revision " + entry.firstRevision() + " instead of entry "
+                            + (oldIndex + 1) + " with revision " + oldRevision);
+        }
+        oldIndex = entry.index();
+        oldRevision = entry.lastRevision() + 1;
     }
 
     /** Ends the replay, and lets cluster time jump forward as at the start of a server. Returns the time. */
@@ -168,17 +207,28 @@ public final class StoreRestore implements Closeable {
 
     /** Makes the node the only member, closes the store, and publishes it. */
     public void finish() throws IOException {
-        String node = state.manifestState().identity().nodeId();
+        closeAs(state.manifestState().identity().nodeId());
+        directory.publish(state.manifestState());
+    }
+
+    /** Like {@link #finish}, but publishes the store as the only replica of a shard, or of the root for 0. */
+    public void finishReplica(int shard, long incarnation, String node) throws IOException {
+        String member = new Founding(node, incarnation, true)
+                .memberId(state.manifestState().identity().origin());
+        closeAs(member);
+        directory.publishReplica(state.manifestState(), shard, incarnation, member);
+    }
+
+    private void closeAs(String member) throws IOException {
         append(
                 RecordType.CONFIGURATION,
                 end.timeMicros(),
-                RaftConfiguration.alone(node).toFrame().payload());
+                RaftConfiguration.alone(member).toFrame().payload());
         commit();
         state.abandonOpenWrite(); // The moment may lie within a large write.
         state.flush();
         state.closeInOrder();
         close();
-        directory.publish(state.manifestState());
     }
 
     /** Closes the store. Without {@link #finish}, the directory stays unfinished. */

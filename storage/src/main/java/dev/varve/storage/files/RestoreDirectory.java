@@ -48,7 +48,7 @@ public final class RestoreDirectory implements Closeable {
     static final String NAME = "restoring";
 
     /** The prefix of an empty file that names the backup. Files of different backups can have the same name. */
-    private static final String SOURCE = "from-";
+    static final String SOURCE = "from-";
 
     /** A single server has no elections, so all its entries have this term. */
     public static final long TERM = 1;
@@ -75,9 +75,10 @@ public final class RestoreDirectory implements Closeable {
         this.lock = lock;
     }
 
-    /** True if a directory has a store. Changes nothing. */
+    /** True if a directory has a store, or a restored node of a cluster with shards. Changes nothing. */
     public static boolean hasStore(FileSystem files, Path path) throws IOException {
-        return Manifest.find(FileName.parseAll(names(files, path))).isPresent();
+        List<String> names = names(files, path);
+        return Manifest.find(FileName.parseAll(names)).isPresent() || names.contains(RestoreMark.NAME);
     }
 
     /**
@@ -86,6 +87,11 @@ public final class RestoreDirectory implements Closeable {
      * @throws UnusableDirectoryException otherwise
      */
     public static void requireEmpty(FileSystem files, Path path) throws IOException {
+        requireEmpty(files, path, Set.of());
+    }
+
+    /** @param allowed further names that an unfinished restore may have left */
+    static void requireEmpty(FileSystem files, Path path, Set<String> allowed) throws IOException {
         if (hasStore(files, path)) {
             throw new UnusableDirectoryException("the directory " + path + " has a store, and a restore never replaces"
                     + " one; give an empty directory, or one that does not exist yet");
@@ -97,7 +103,7 @@ public final class RestoreDirectory implements Closeable {
                 .map(name -> NAME + "/" + name);
         Stream<String> beside = names.stream()
                 .filter(name -> !StoreDirectory.countsAsEmpty(name) && !name.equals(NAME))
-                .filter(name -> !(unfinished && isStoreFile(name)));
+                .filter(name -> !(unfinished && isStoreFile(name)) && !allowed.contains(name));
         Optional<String> other = Stream.concat(beside, inWork).findFirst();
         if (other.isPresent()) {
             throw new UnusableDirectoryException("the directory " + path + " is not empty: it has " + other.get()
@@ -114,21 +120,24 @@ public final class RestoreDirectory implements Closeable {
             existing = parent;
         }
         long usable = files.usableBytes(existing);
+        return usable + Math.min(occupiedBytes(files, path.resolve(NAME)), Long.MAX_VALUE - usable);
+    }
+
+    static long occupiedBytes(FileSystem files, Path directory) throws IOException {
         long occupied = 0;
-        Path work = path.resolve(NAME);
-        for (FileName name : FileName.parseAll(names(files, work))) {
-            try (StoreFile file = files.openForRead(work.resolve(name.toString()))) {
+        for (FileName name : FileName.parseAll(names(files, directory))) {
+            try (StoreFile file = files.openForRead(directory.resolve(name.toString()))) {
                 occupied += file.size();
             }
         }
-        return usable + Math.min(occupied, Long.MAX_VALUE - usable);
+        return occupied;
     }
 
     private static List<String> names(FileSystem files, Path directory) throws IOException {
         return files.exists(directory) ? files.list(directory) : List.of();
     }
 
-    private static boolean isStoreFile(String name) {
+    static boolean isStoreFile(String name) {
         int suffix = name.endsWith(FileName.TEMPORARY_SUFFIX) ? FileName.TEMPORARY_SUFFIX.length() : 0;
         return FileName.parse(name.substring(0, name.length() - suffix)).isPresent();
     }
@@ -286,31 +295,58 @@ public final class RestoreDirectory implements Closeable {
      * @param store the last state of its manifest
      */
     public void publish(ManifestState store) throws IOException {
-        for (FileName name : HeldFiles.names(store)) {
-            move(name);
+        for (FileName name : filesOf(store)) {
+            if (!linkOrCopy(files, work, path, name)) {
+                files.delete(work.resolve(name.toString())); // Otherwise the store would need twice its space.
+            }
         }
-        move(new FileName(FileKind.VOTE, VoteFile.ID));
         files.syncDirectory(path);
         Manifest.create(files, path, store).close();
+        tryRemoveWork(files, path);
+    }
+
+    /**
+     * Like {@link #publish}, but as a replica in a cluster with shards.
+     *
+     * @param member the only member of the group, as the log names it
+     */
+    public void publishReplica(ManifestState store, int shard, long incarnation, String member) throws IOException {
+        try (VoteFile vote = VoteFile.open(files, work, store.storeId())) {
+            vote.save(TERM, member);
+        }
+        publish(store.asReplica(shard, incarnation, member));
+    }
+
+    /** Returns the files of a store, without its manifest. */
+    static List<FileName> filesOf(ManifestState store) {
+        return Stream.concat(HeldFiles.names(store).stream(), Stream.of(new FileName(FileKind.VOTE, VoteFile.ID)))
+                .toList();
+    }
+
+    /** Returns false if the file had to be copied. */
+    static boolean linkOrCopy(FileSystem files, Path from, Path to, FileName name) throws IOException {
+        Path source = from.resolve(name.toString());
+        Path target = to.resolve(name.toString());
+        if (files.link(source, target)) {
+            return true;
+        }
+        try (StoreFile in = files.openForRead(source);
+                StoreFile out = files.create(target)) {
+            LogCopy.copy(in, out, in.size(), name);
+            out.sync();
+        }
+        return false;
+    }
+
+    static void tryRemoveWork(FileSystem files, Path path) {
         try {
             removeWork(files, path);
         } catch (IOException e) {
-            logger.warn("cannot remove {}; the server does so when it starts: {}", work, IoErrors.describe(e));
+            logger.warn(
+                    "cannot remove {}; the server does so when it starts: {}",
+                    path.resolve(NAME),
+                    IoErrors.describe(e));
         }
-    }
-
-    private void move(FileName name) throws IOException {
-        Path source = work.resolve(name.toString());
-        Path target = path.resolve(name.toString());
-        if (files.link(source, target)) {
-            return;
-        }
-        try (StoreFile from = files.openForRead(source);
-                StoreFile to = files.create(target)) {
-            LogCopy.copy(from, to, from.size(), name);
-            to.sync();
-        }
-        files.delete(source); // Otherwise a file system without hard links would need twice the space.
     }
 
     /** Removes the subdirectory of a restore. Files that no restore has written stay. */

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -25,6 +26,7 @@ import java.util.regex.Pattern;
  * ID.linked    an empty file, which stays for good: this node has had a replica of the shard
  * ID.tmp       a store that is being created
  * ID.old       a store that is being deleted
+ * ID.restored  a store from a backup that has never run: see {@link NodeRestore}
  * </pre>
  *
  * <p>A split gives the child the member name of its parent, and an empty vote. A second link could therefore vote twice
@@ -35,6 +37,8 @@ import java.util.regex.Pattern;
  */
 public final class ShardDirectories {
 
+    private static final String RESTORED_SUFFIX = ".restored";
+    static final Pattern RESTORED = Pattern.compile("(0|[1-9][0-9]{0,8})" + Pattern.quote(RESTORED_SUFFIX));
     private static final String LINKED = ".linked";
     private static final String OLD = ".old";
     private static final Pattern ID = Pattern.compile("[1-9][0-9]{0,9}");
@@ -173,6 +177,42 @@ public final class ShardDirectories {
             files.rename(path(shard), old);
             files.syncDirectory(directory);
             StoreDirectory.removeAll(files, old);
+        }
+    }
+
+    Path restoredPath(int shard) {
+        return directory.resolve(shard + RESTORED_SUFFIX);
+    }
+
+    /** Returns the groups whose restored stores have never run, in ascending order. */
+    public synchronized List<Integer> restored() throws IOException {
+        return !files.exists(directory)
+                ? List.of()
+                : files.list(directory).stream()
+                        .map(RESTORED::matcher)
+                        .filter(Matcher::matches)
+                        .map(name -> Integer.valueOf(name.group(1)))
+                        .sorted()
+                        .toList();
+    }
+
+    /**
+     * Makes a restored store the replica of its shard. The caller must know that the shard has had no other one. After
+     * a failure it may be called again.
+     */
+    public synchronized void adopt(int shard) throws IOException {
+        markLinked(shard);
+        if (files.exists(restoredPath(shard))) {
+            files.rename(restoredPath(shard), path(shard));
+        }
+        files.syncDirectory(directory);
+    }
+
+    /** Deletes the restored store of a group, if there is one. A crash may leave a part of it. */
+    public synchronized void discard(int shard) throws IOException {
+        if (files.exists(restoredPath(shard))) {
+            StoreDirectory.removeAll(files, restoredPath(shard));
+            files.syncDirectory(directory);
         }
     }
 

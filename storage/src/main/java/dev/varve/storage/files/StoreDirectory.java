@@ -119,6 +119,11 @@ public final class StoreDirectory implements Closeable {
     }
 
     private Manifest create(@Nullable Founder founder) throws IOException {
+        if (names.contains(RestoreMark.NAME)) {
+            throw new UnusableDirectoryException("it has a restored node of a cluster with shards, and cannot be opened"
+                    + " alone. Start the server with --node-id "
+                    + RestoreMark.read(files(), path).node() + ", --raft and --peers");
+        }
         if (names.contains(RestoreDirectory.NAME)) {
             throw new UnusableDirectoryException("the restore into " + path + " is not finished; repeat the command"
                     + " 'varve restore', which continues it, or empty the directory to start without data");
@@ -169,25 +174,30 @@ public final class StoreDirectory implements Closeable {
         FileSystem files = environment.files();
         AutoCloseable lock = files.lock(path.resolve(FileName.LOCK));
         try {
-            Founding founding = founder.decide();
-            StoreId storeId = StoreId.random(environment.random());
-            int origin = environment.random().nextInt();
-            Path vote = path.resolve(new FileName(FileKind.VOTE, VoteFile.ID).toString());
-            if (files.exists(vote)) {
-                files.delete(vote);
-                files.syncDirectory(path);
-            }
-            VoteFile.create(files, path, storeId, 0, null).close();
-            long now = environment.wallMicros();
-            Manifest.foundAnew(
-                    files,
-                    path,
-                    storeId,
-                    new ManifestEdit.Identity(founding.incarnation(), origin, now, founding.memberId(origin)));
+            createMember(environment, path, founder.decide());
             removeLog(files, path, Set.of());
         } finally {
             unlock(lock);
         }
+    }
+
+    /** Gives a locked directory the vote and the manifest of a new member that waits to be added. */
+    static void createMember(Environment environment, Path path, Founding founding) throws IOException {
+        FileSystem files = environment.files();
+        StoreId storeId = StoreId.random(environment.random());
+        int origin = environment.random().nextInt();
+        Path vote = path.resolve(new FileName(FileKind.VOTE, VoteFile.ID).toString());
+        if (files.exists(vote)) {
+            files.delete(vote);
+            files.syncDirectory(path);
+        }
+        VoteFile.create(files, path, storeId, 0, null).close();
+        long now = environment.wallMicros();
+        Manifest.foundAnew(
+                files,
+                path,
+                storeId,
+                new ManifestEdit.Identity(founding.incarnation(), origin, now, founding.memberId(origin)));
     }
 
     /**

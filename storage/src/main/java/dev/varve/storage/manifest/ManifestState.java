@@ -169,6 +169,15 @@ public record ManifestState(
         return child.state();
     }
 
+    /** The state of a restored store as a replica in a new cluster with shards. The root has split off shard 1. */
+    public ManifestState asReplica(int ofShard, long incarnation, String member) {
+        Sum replica = new Sum(this);
+        replica.identity = new ManifestEdit.Identity(incarnation, identity.origin(), identity.createdMicros(), member);
+        replica.shard = ofShard;
+        replica.split = ofShard == 0 ? new ManifestEdit.Split(0, new SplitMark(1, null)) : null;
+        return replica.state();
+    }
+
     /** True for a shard, and for the root once shards are enabled. */
     public boolean isSharded() {
         return shard != 0 || split != null;

@@ -1,0 +1,166 @@
+package dev.varve.backup.restore;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.commands.Trim;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RestoredRow;
+import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.NodeRestore;
+import dev.varve.storage.files.RestoreMark;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.UserRows;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Restores one node of a cluster with shards: a single replica of each of its shards, and perhaps the root. */
+final class ClusterRestore {
+
+    private final ClusterPlan plan;
+    private final NewCluster cluster;
+    private final RestoreOptions options;
+    private final Environment environment;
+    private final ProgressListener progress;
+
+    /** The node of each shard. */
+    private final SortedMap<Integer, String> places;
+
+    private RestoredMoment moment;
+    private long deletedKeys;
+    private long expiringKeys;
+    private int users;
+
+    /** @param cluster null for one machine, which takes the name of the node whose root was backed up */
+    ClusterRestore(
+            ClusterPlan plan,
+            @Nullable NewCluster cluster,
+            RestoreOptions options,
+            Environment environment,
+            ProgressListener progress) {
+        this.plan = plan;
+        this.cluster = cluster != null
+                ? cluster
+                : NewCluster.alone(nameOf(plan.backup().node()));
+        this.options = options;
+        this.environment = environment;
+        this.progress = progress;
+        this.moment = plan.moment();
+        SortedMap<Integer, Long> sizes = new TreeMap<>();
+        plan.shards().forEach(shard -> sizes.put(shard, sizeBytes(shard)));
+        this.places = this.cluster.deal(sizes);
+    }
+
+    private static String nameOf(String member) {
+        int end = member.indexOf(Founding.SEPARATOR);
+        return end < 0 ? member : member.substring(0, end);
+    }
+
+    private long sizeBytes(int shard) {
+        return plan.tracks(shard).getFirst().base().sizeBytes();
+    }
+
+    RestoreResult run(Path path) throws IOException {
+        List<Integer> shards = places.keySet().stream()
+                .filter(shard -> cluster.node().equals(places.get(shard)))
+                .toList();
+        List<Integer> groups = new ArrayList<>(shards);
+        if (cluster.isFirst()) {
+            groups.addFirst(Descriptor.ROOT);
+        }
+        long backupBytes = 0;
+        long archiveBytes = 0;
+        for (int group : groups) {
+            backupBytes += sizeBytes(group);
+            archiveBytes += plan.archiveBytes(plan.tracks(group).getFirst());
+        }
+        long available = NodeRestore.availableBytes(environment.files(), path);
+        ReplayedStore.requireSpace(available, path, backupBytes, archiveBytes, progress);
+
+        try (NodeRestore node = NodeRestore.lock(environment, path)) {
+            long incarnation = incarnation(node);
+            // The root is small, and is built again, since the summary needs its users.
+            Set<Integer> finished = node.keep(Set.copyOf(groups), incarnation);
+            for (int group : groups) {
+                if (finished.contains(group)) {
+                    progress.note(
+                            "An earlier attempt has restored shard " + group + ". The summary leaves out its keys.");
+                } else {
+                    restore(node, group, incarnation);
+                }
+            }
+            node.finish(new RestoreMark(incarnation, cluster.node(), cluster.nodes()));
+            return new RestoreResult(
+                    moment,
+                    incarnation,
+                    deletedKeys,
+                    expiringKeys,
+                    users,
+                    new RestoreResult.Share(cluster, shards, places.size()));
+        }
+    }
+
+    private long incarnation(NodeRestore node) throws IOException {
+        String id = cluster.restoreId() != null ? cluster.restoreId() : node.drawnId();
+        long incarnation = cluster.incarnation(List.of(
+                id,
+                moment.revisionText(),
+                places.toString(),
+                options.deadlines().name(),
+                String.valueOf(options.dropUsers())));
+        if (plan.groups().getFirst().catalog().lineage().names().stream()
+                .anyMatch(name -> name.incarnation() == incarnation)) {
+            progress.note("Warning: a cluster has already run with this restore, and this node will join it without"
+                    + " its restored data. To begin again, restore all machines with a new --restore-id.");
+        }
+        return incarnation;
+    }
+
+    private void restore(NodeRestore node, int shard, long incarnation) throws IOException {
+        try (ReplayedStore replayed = ReplayedStore.open(plan, shard, environment, node.store(shard), progress)) {
+            StoreRestore store = replayed.store();
+            long index = store.end().lastIndex();
+            FrameEncoder frames = Trim.addTo(new FrameEncoder(0), ShardRanges.own(plan, shard, store.state()));
+            if (shard == Descriptor.ROOT) {
+                moment = plan.moment(index);
+                users = Restore.countUsers(store.state());
+                store.jumpTo(replayed.nowMicros()); // The shards set their deadlines by this time, and follow the root.
+                replaceCluster(store, node, frames);
+            } else {
+                SystemTable.ATTEMPTS.delete(frames);
+                // It may name a revision that the restored root has not reached. The new root writes it again.
+                frames.add(FrameKind.DELETE, false, Frames.SYSTEM, new byte[] {UserRows.KIND}, new byte[0]);
+                store.write(frames);
+            }
+            DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), progress);
+            deletedKeys += deadlines.deletedKeys();
+            expiringKeys += deadlines.expiringKeys();
+            store.finishReplica(shard, incarnation, cluster.node());
+        }
+    }
+
+    /** Lets the root forget its nodes, its jobs and a pause of the balancer, and await the shards at their places. */
+    private void replaceCluster(StoreRestore root, NodeRestore node, FrameEncoder frames) throws IOException {
+        List<Descriptor> shards = ShardRanges.of(plan, root.state(), environment, node, progress);
+        Stream.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.BALANCER, SystemTable.SHARDS, SystemTable.JOBS)
+                .forEach(table -> table.delete(frames));
+        if (options.dropUsers()) {
+            SystemTable.USERS.delete(frames);
+        }
+        root.write(frames);
+        for (Descriptor shard : shards) {
+            root.write(RestoredRow.addTo(new FrameEncoder(0), shard, requireNonNull(places.get(shard.id()))));
+        }
+    }
+}
