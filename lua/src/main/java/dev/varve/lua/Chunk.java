@@ -44,4 +44,9 @@ public final class Chunk {
     public @Nullable Object run(Meter meter, Object context) {
         return new Frame(this, meter, context).call(main);
     }
+
+    /** Calls a function that a {@linkplain #run run} with the same meter has created, and returns its first result. */
+    public @Nullable Object call(LuaFunction function, Meter meter, Object context, Object... arguments) {
+        return new Frame(this, meter, context).call(function, arguments);
+    }
 }

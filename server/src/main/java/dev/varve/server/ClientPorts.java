@@ -156,6 +156,7 @@ final class ClientPorts {
                 options.respOptions().databases());
         scripts.node().setAudience(waits.channels().audience());
         scripts.node().setCursors(new NodeCursors(served));
+        scripts.functions().setLibraries(admin.libraries()::known);
         admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
         ScriptKill.answer(admin.questions(), scripts);
         Findings findings =

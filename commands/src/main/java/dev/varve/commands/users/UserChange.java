@@ -1,9 +1,10 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.functions.LibraryChange;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
-/** A change of a user, which the leader decides. The byte arrays are not copied and must not be modified. */
+/** A change of a user or of the libraries, which the leader decides. Its byte arrays must not be modified. */
 public sealed interface UserChange {
 
     /** Returns the name of the user. */
@@ -20,7 +21,7 @@ public sealed interface UserChange {
                         && (put.disabled() || !put.rights().contains(Right.ALL));
             case AddSecret add -> add.lifetimeMicros() != 0;
             case Found _ -> true;
-            case Remove _, RemoveSecret _ -> false;
+            case Remove _, RemoveSecret _, OfLibraries _ -> false;
         };
         return needed ? ClusterLevel.USERS : 0;
     }
@@ -51,6 +52,20 @@ public sealed interface UserChange {
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     record AddSecret(String name, long id, byte[] hash, long lifetimeMicros) implements UserChange {}
+
+    /** Changes the libraries of Redis functions, and no user. */
+    record OfLibraries(LibraryChange change) implements UserChange {
+
+        @Override
+        public String name() {
+            return "";
+        }
+
+        @Override
+        public int level() {
+            return ClusterLevel.MORE_REDIS;
+        }
+    }
 
     /** Removes a secret. */
     record RemoveSecret(String name, long id) implements UserChange {}

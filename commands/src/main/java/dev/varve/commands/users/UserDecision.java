@@ -1,5 +1,6 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.functions.LibraryChange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -14,12 +15,14 @@ import org.jspecify.annotations.Nullable;
  * @param message the refusal in words; empty if there is none
  * @param rows the users whose rows are written
  * @param removed the user whose row is deleted, or null
+ * @param libraries the change of the libraries, or null
  */
 public record UserDecision(
         @Nullable Refusal refusal,
         String message,
         List<User> rows,
-        @Nullable String removed) {
+        @Nullable String removed,
+        @Nullable LibraryChange libraries) {
 
     private static final int RIGHTS_MAX = 1000;
     private static final byte[] NOTHING = {};
@@ -58,11 +61,11 @@ public record UserDecision(
     }
 
     private static UserDecision write(User... rows) {
-        return new UserDecision(null, "", List.of(rows), null);
+        return new UserDecision(null, "", List.of(rows), null, null);
     }
 
     private static UserDecision refuse(Refusal refusal, String message) {
-        return new UserDecision(refusal, message, List.of(), null);
+        return new UserDecision(refusal, message, List.of(), null, null);
     }
 
     /**
@@ -72,12 +75,18 @@ public record UserDecision(
      */
     public static UserDecision of(UserChange change, UserTable table, long nowMicros) {
         User present = table.get(change.name());
-        if (!User.isName(change.name())) {
+        if (!(change instanceof UserChange.OfLibraries) && !User.isName(change.name())) {
             return refuse(
                     Refusal.INVALID, "the name of a user has 1 to 64 characters of a to z, 0 to 9, '.', '_' and '-'");
         }
         return switch (change) {
             case UserChange.Put put -> put(put, present, table, nowMicros);
+            case UserChange.OfLibraries(LibraryChange libraries) -> {
+                String refusal = libraries.refusal(table.libraries());
+                yield refusal == null
+                        ? new UserDecision(null, "", List.of(), null, libraries)
+                        : refuse(Refusal.INVALID, refusal);
+            }
             case UserChange.Found found -> found(found, table, nowMicros);
             case UserChange.Remove _, UserChange.AddSecret _, UserChange.RemoveSecret _ ->
                 present == null
@@ -118,7 +127,7 @@ public record UserDecision(
                 }
                 return !remove.force() && isLastAdmin(present, null, table, nowMicros)
                         ? lastAdmin()
-                        : new UserDecision(null, "", List.of(), present.name());
+                        : new UserDecision(null, "", List.of(), present.name(), null);
             }
             case UserChange.AddSecret add -> {
                 if (present.isAnonymous()) {
@@ -138,7 +147,8 @@ public record UserDecision(
                     return refuse(Refusal.NO_SUCH_USER, "user '" + present.name() + "' has no secret with this id");
                 }
             }
-            case UserChange.Put _, UserChange.Found _ -> throw new IllegalStateException("decided elsewhere");
+            case UserChange.Put _, UserChange.Found _, UserChange.OfLibraries _ ->
+                throw new IllegalStateException("decided elsewhere");
         }
         return write(new User(present.name(), present.disabled(), present.rights(), secrets, 0));
     }
@@ -197,6 +207,6 @@ public record UserDecision(
         if (removed != null) {
             frames.add(FrameKind.DELETE, frames.frames() == 0, Frames.SYSTEM, UserRow.key(removed), NOTHING);
         }
-        return frames;
+        return libraries == null ? frames : libraries.addTo(frames);
     }
 }

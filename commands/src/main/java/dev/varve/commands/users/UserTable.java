@@ -1,5 +1,6 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.functions.Libraries;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Collection;
@@ -9,7 +10,7 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** All users as of one revision. Immutable. */
+/** All users as of one revision, and the libraries of Redis functions. Immutable. */
 public final class UserTable {
 
     /** The largest number of users, {@code anonymous} included. */
@@ -21,6 +22,7 @@ public final class UserTable {
     private final long revision;
     private final @Nullable String trouble;
     private final Map<String, User> users;
+    private final Libraries libraries;
 
     /** The ids of all secrets, in order, and their users at the same indexes. */
     private final long[] ids;
@@ -42,10 +44,11 @@ public final class UserTable {
      * @param rows the users that have rows
      */
     UserTable(long revision, Collection<User> rows) {
-        this(revision, rows, null);
+        this(revision, rows, Libraries.NONE, null);
     }
 
-    private UserTable(long revision, Collection<User> rows, @Nullable String trouble) {
+    UserTable(long revision, Collection<User> rows, Libraries libraries, @Nullable String trouble) {
+        this.libraries = libraries;
         this.revision = revision;
         this.trouble = trouble;
         Map<String, User> byName = new HashMap<>();
@@ -65,7 +68,7 @@ public final class UserTable {
      * outdated.
      */
     UserTable unread(long laterRevision, String why) {
-        return new UserTable(laterRevision, users.values(), why);
+        return new UserTable(laterRevision, users.values(), Libraries.unknown(why), why);
     }
 
     /** Returns why the rows could not be read, so that the table may be outdated; null if they were. */
@@ -77,6 +80,10 @@ public final class UserTable {
     /** Returns the revision as of which the table holds all users. It grows with each change of a user. */
     public long revision() {
         return revision;
+    }
+
+    Libraries libraries() {
+        return libraries;
     }
 
     /** Returns all users, in no particular order. */

@@ -1,6 +1,8 @@
 package dev.varve.commands.users;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.functions.Libraries;
+import dev.varve.commands.functions.Library;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
@@ -12,14 +14,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users of a store. The thread that applies a change of a user replaces the table before anybody is told of the
- * change. Thread-safe.
+ * The users of a store, and its libraries. The thread that applies a change of either replaces the table before anybody
+ * is told of the change. Thread-safe.
  */
 public final class Users {
 
@@ -89,15 +92,25 @@ public final class Users {
 
     /** Like {@link #trouble()}, for a table that this object has returned. */
     public @Nullable String trouble(UserTable of) {
-        String now = of.trouble();
-        if (now != null && isRetryDue()) {
+        retryAfter(of.trouble());
+        return of.trouble();
+    }
+
+    /** Returns the libraries of Redis functions. Starts another attempt if they could not be read. */
+    public Libraries libraries() {
+        Libraries libraries = table.libraries();
+        retryAfter(libraries.trouble());
+        return libraries;
+    }
+
+    private void retryAfter(@Nullable String trouble) {
+        if (trouble != null && isRetryDue()) {
             try {
                 coldReads.execute(this::refresh);
             } catch (RejectedExecutionException e) {
                 logger.debug("no thread is free to read the users; retrying soon", e);
             }
         }
-        return now;
     }
 
     private synchronized boolean isRetryDue() {
@@ -121,18 +134,37 @@ public final class Users {
 
     private UserTable read() throws IOException {
         long revision = state.openSnapshot();
-        try (RangeReader rows = state.range(
-                IndexKey.of(Frames.SYSTEM, new byte[] {UserRows.KIND}),
-                IndexKey.of(Frames.SYSTEM, new byte[] {UserRows.KIND + 1}),
-                true,
-                revision)) {
-            List<User> users = new ArrayList<>();
-            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
-                users.add(decode(row));
-            }
-            return new UserTable(revision, users);
+        try {
+            return new UserTable(revision, rows(UserRows.KIND, revision, Users::decode), readLibraries(revision), null);
         } finally {
             state.releaseSnapshot(revision);
+        }
+    }
+
+    /** A library that cannot be read stops the functions, but locks no user out. */
+    private Libraries readLibraries(long revision) {
+        try {
+            return new Libraries(rows(UserRows.LIBRARIES, revision, row -> Library.decode(row.value())));
+        } catch (IOException | RuntimeException e) {
+            if (table.libraries().trouble() == null) {
+                logger.error("cannot read the libraries of Redis functions; no function runs until that succeeds", e);
+            }
+            return Libraries.unknown("the libraries cannot be read: " + e.getMessage()
+                    + ". Unless another node repairs them, send FUNCTION FLUSH and load them again");
+        }
+    }
+
+    private <T> List<T> rows(byte kind, long revision, Function<RangeItem, T> decoder) throws IOException {
+        try (RangeReader rows = state.range(
+                IndexKey.of(Frames.SYSTEM, new byte[] {kind}),
+                IndexKey.of(Frames.SYSTEM, new byte[] {(byte) (kind + 1)}),
+                true,
+                revision)) {
+            List<T> all = new ArrayList<>();
+            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
+                all.add(decoder.apply(row));
+            }
+            return all;
         }
     }
 

@@ -11,7 +11,7 @@ final class LongRuns {
     /** Bound while a thread runs a task that was killed before it had a thread. */
     private static final ScopedValue<Boolean> KILLED = ScopedValue.newInstance();
 
-    private final Map<ScriptCall, Tenant> calls = new HashMap<>();
+    private final Map<LuaCall, Tenant> calls = new HashMap<>();
     private boolean closed;
 
     /** Runs a task whose calls are killed as soon as they are long. */
@@ -20,7 +20,7 @@ final class LongRuns {
     }
 
     /** Called by the thread that runs the call. */
-    synchronized void add(ScriptCall call, Tenant tenant) {
+    synchronized void add(LuaCall call, Tenant tenant) {
         calls.put(call, tenant);
         if (closed || KILLED.isBound()) {
             call.kill();
@@ -34,14 +34,14 @@ final class LongRuns {
     }
 
     /** Afterwards nobody kills the call. */
-    synchronized void remove(ScriptCall call) {
+    synchronized void remove(LuaCall call) {
         calls.remove(call);
     }
 
     /** Kills the calls of some tenants, and returns whether there are any. */
     synchronized boolean kill(Predicate<Tenant> tenants) {
         boolean found = false;
-        for (Map.Entry<ScriptCall, Tenant> running : calls.entrySet()) {
+        for (Map.Entry<LuaCall, Tenant> running : calls.entrySet()) {
             if (tenants.test(running.getValue())) {
                 running.getKey().kill();
                 found = true;

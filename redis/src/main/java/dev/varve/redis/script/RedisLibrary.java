@@ -165,7 +165,7 @@ final class RedisLibrary {
         return number == null ? 0 : number.intValue();
     }
 
-    private static LuaError refusal(Frame frame, String reason) {
+    static LuaError refusal(Frame frame, String reason) {
         return frame.raise(LuaReply.error(frame.meter(), "ERR " + reason));
     }
 }

@@ -36,7 +36,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
     }
 
     private final Scripts scripts;
-    private final ScriptCall call;
+    private final LuaCall call;
     private final KeyView view;
     private final ScriptGroup group;
     private final long startNanos;
@@ -50,7 +50,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
     private long takenBytes;
     private boolean hasReserve;
 
-    RunLimits(Scripts scripts, ScriptCall call, KeyView view, ScriptGroup group) {
+    RunLimits(Scripts scripts, LuaCall call, KeyView view, ScriptGroup group) {
         this.scripts = scripts;
         this.call = call;
         this.view = view;

@@ -1,5 +1,6 @@
 package dev.varve.redis.script;
 
+import dev.varve.commands.functions.Library;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.lua.SyntaxException;
@@ -8,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
-import java.util.Set;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The text of a script, with its flags and, once it is compiled, its code. Thread-safe. */
@@ -17,15 +18,14 @@ public final class Script {
     /** The length of a SHA-1 in hexadecimal digits. */
     static final int NAME_LENGTH = 40;
 
-    /** The name of every script in the messages of Lua. */
-    static final String CHUNK_NAME = "user_script";
-
     /** A script with its name and its entry in the cache, without its text and code. */
     private static final int BYTES = 512;
 
-    private static final int FIRST_LINE_BYTES_MAX = 4 << 10;
-    private static final Set<String> FLAGS =
-            Set.of("no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys");
+    static final int FIRST_LINE_BYTES_MAX = 4 << 10;
+
+    /** The rows of libraries have the flags as bits, by their indexes here. */
+    static final List<String> FLAGS =
+            List.of("no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys");
 
     private final String name;
     private final byte[] text;
@@ -33,6 +33,7 @@ public final class Script {
     /** The length of the line {@code #!lua}, or 0 if there is none. */
     private final int codeStart;
 
+    private final boolean isLibrary;
     private final boolean noWrites;
     private volatile @Nullable Chunk chunk;
     private volatile long codeBytes;
@@ -40,11 +41,26 @@ public final class Script {
 
     /** @throws CommandException if the first line has wrong flags */
     Script(String name, byte[] text) {
+        this(name, text, false);
+    }
+
+    private Script(String name, byte[] text, boolean isLibrary) {
         String line = firstLine(text);
         this.name = name;
         this.text = text;
+        this.isLibrary = isLibrary;
         this.codeStart = line.length();
-        this.noWrites = !line.isEmpty() && forbidsWrites(line);
+        this.noWrites = !isLibrary && !line.isEmpty() && forbidsWrites(line);
+    }
+
+    /** Returns the code of a library. Its name is longer than a SHA-1, so no command for scripts can reach it. */
+    static Script of(Library library) {
+        return new Script(library.digest(), library.code(), true);
+    }
+
+    /** The name of the code in the messages of Lua. */
+    String chunkName() {
+        return isLibrary ? "user_function" : "user_script";
     }
 
     /** Returns whether clients may call the script by its name. One of an aborted transaction is only cached. */
@@ -144,10 +160,12 @@ public final class Script {
         long before = meter.allocatedBytes();
         Chunk code;
         try {
-            code = Chunk.compile(source, CHUNK_NAME, ScriptGlobals.ALL, meter);
+            code = Chunk.compile(
+                    source, chunkName(), isLibrary ? ScriptGlobals.OF_LIBRARIES : ScriptGlobals.ALL, meter);
         } catch (SyntaxException e) {
-            throw new CommandException("ERR Error compiling script (new function): "
-                    + ReplyConversion.line(String.valueOf(e.getMessage()), meter));
+            throw new CommandException(
+                    (isLibrary ? "ERR Error compiling function: " : "ERR Error compiling script (new function): ")
+                            + ReplyConversion.line(String.valueOf(e.getMessage()), meter));
         }
         long bytes = meter.allocatedBytes() - before;
         if (BYTES + text.length + bytes > bytesMax) {

@@ -12,14 +12,23 @@ import java.util.Objects;
 /** The global variables of scripts: Lua's standard library with the changes of Redis, and Redis's libraries. */
 final class ScriptGlobals {
 
-    static final Globals ALL = create();
+    static final Globals ALL = create(false);
+
+    /** They lack {@code KEYS} and {@code ARGV}, and have {@code redis.register_function}. */
+    static final Globals OF_LIBRARIES = create(true);
 
     private ScriptGlobals() {}
 
-    private static Globals create() {
+    private static Globals create(boolean ofLibraries) {
         LuaTable globals = StandardLibrary.create();
         globals.put("pcall", Builtin.many(ScriptGlobals::protectedCall));
-        globals.put("redis", RedisLibrary.create());
+        LuaTable redis = RedisLibrary.create();
+        if (ofLibraries) {
+            redis.put(
+                    "register_function",
+                    Builtin.many(frame -> ScriptRun.of(frame).registry(frame).add(frame)));
+        }
+        globals.put("redis", redis);
         globals.put("cjson", JsonLibrary.create());
         globals.put("cmsgpack", messagePack());
         globals.put("struct", StructLibrary.create());
@@ -29,7 +38,7 @@ final class ScriptGlobals {
         math.put(
                 "randomseed", Builtin.many(frame -> ScriptRun.of(frame).random().seed((int) frame.integer(1))));
         LuaTable metatable = new LuaTable();
-        metatable.put("__index", Builtin.of(ScriptGlobals::variableOfRun));
+        metatable.put("__index", Builtin.of(frame -> variableOfRun(frame, ofLibraries)));
         globals.setMetatable(metatable);
         return new Globals(globals);
     }
@@ -48,12 +57,12 @@ final class ScriptGlobals {
     }
 
     /** Returns {@code KEYS} or {@code ARGV}. Any other name is an error. */
-    private static Object variableOfRun(Frame frame) {
+    private static Object variableOfRun(Frame frame, boolean inLibrary) {
         String name = Values.string(frame.get(2), frame.meter());
         if (name == null) {
             throw frame.error("Second argument to luaProtectedTableError must be a string or number");
         }
-        return switch (name) {
+        return switch (inLibrary ? "" : name) {
             case "KEYS" -> ScriptRun.of(frame).keys();
             case "ARGV" -> ScriptRun.of(frame).values();
             default -> throw frame.error("Script attempted to access nonexistent global variable '" + name + "'");

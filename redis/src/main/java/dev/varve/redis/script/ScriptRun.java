@@ -5,6 +5,7 @@ import dev.varve.lua.Chunk;
 import dev.varve.lua.DepthException;
 import dev.varve.lua.Frame;
 import dev.varve.lua.LuaError;
+import dev.varve.lua.LuaFunction;
 import dev.varve.lua.LuaTable;
 import dev.varve.lua.Meter;
 import dev.varve.lua.Values;
@@ -18,10 +19,12 @@ import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.StreamRead;
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One run of a script on a view: everything that the libraries keep between their calls. Not thread-safe. */
@@ -54,6 +57,9 @@ final class ScriptRun {
     private @Nullable JsonLibrary json;
     private @Nullable ScriptRandom random;
 
+    /** Null unless the code of a library runs. */
+    private @Nullable Registry registry;
+
     /** The last error that stands for a limit. */
     private @Nullable LuaError limitError;
 
@@ -85,19 +91,54 @@ final class ScriptRun {
 
     /** Runs a script, and writes its result or its error. After an error the script's changes stay in the view. */
     void run(Script script, Chunk chunk, ReplyWriter out) {
+        run(script, script.name(), () -> chunk.run(meter, this), out);
+    }
+
+    /** Runs the code of a library, and then one of the functions that it has registered. */
+    void runFunction(Script library, Chunk chunk, String name, ReplyWriter out) {
+        LuaFunction function = load(chunk).callback(name);
+        run(library, name, () -> chunk.call(function, meter, this, keys, values), out);
+    }
+
+    /**
+     * Runs the code of a library, and returns what it has registered.
+     *
+     * @throws CommandException if the code raises an error
+     */
+    Registry load(Chunk chunk) {
+        Registry loading = new Registry();
+        registry = loading;
         try {
-            Object result = chunk.run(meter, this);
+            chunk.run(meter, this);
+        } catch (LuaError e) {
+            throw new CommandException("ERR Error registering functions: " + message(e));
+        } catch (DepthException e) {
+            throw overflow(e);
+        }
+        registry = null;
+        version3 = false;
+        logLines.clear(); // Each call would repeat them.
+        return loading;
+    }
+
+    private void run(Script script, String name, Supplier<@Nullable Object> body, ReplyWriter out) {
+        try {
+            Object result = body.get();
             new ReplyConversion(meter, out, version3).write(result, 0);
         } catch (LuaError e) {
             if (e.equals(limitError)) {
                 throw RunLimits.exceeded(String.valueOf(e.value()));
             }
-            out.error(message(e) + " script: " + script.name() + ", on @" + Script.CHUNK_NAME + ":" + e.line() + ".");
+            out.error(message(e) + " script: " + name + ", on @" + script.chunkName() + ":" + e.line() + ".");
         } catch (DepthException e) {
-            throw RunLimits.exceeded("stack overflow in the script: " + e.getMessage());
+            throw overflow(e);
         }
         limits.spend(meter.unreportedSteps());
-        logLines.forEach(line -> scripts.log(view.tenant(), script, line));
+        logLines.forEach(line -> scripts.log(view.tenant(), name, line));
+    }
+
+    private static StoreException overflow(DepthException cause) {
+        return RunLimits.exceeded("stack overflow in the script: " + cause.getMessage());
     }
 
     private String message(LuaError error) {
@@ -116,6 +157,9 @@ final class ScriptRun {
      * @throws CommandException if it is refused
      */
     LuaReply call(byte[][] all) {
+        if (registry != null) {
+            throw new CommandException("ERR only the functions of a library can call commands");
+        }
         meter.spend(COMMAND_STEPS);
         limits.checkTime();
         LuaReply reply = new LuaReply(meter, version3);
@@ -166,6 +210,13 @@ final class ScriptRun {
 
     private static CommandException notAllowed() {
         return new CommandException("ERR This Redis command is not allowed from script");
+    }
+
+    Registry registry(Frame frame) {
+        if (registry == null) {
+            throw RedisLibrary.refusal(frame, "redis.register_function can only be called on FUNCTION LOAD command");
+        }
+        return registry;
     }
 
     LuaTable keys() {

@@ -42,7 +42,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     private static final int AT_ONCE_BYTES_PER_PERIOD = 4 * AT_ONCE_BYTES_MAX;
 
     private static final int LOG_LINES_PER_SECOND = 100;
-    private static final Arguments NO_KEYS = new Arguments(new byte[][] {{'0'}});
+    static final Arguments NO_KEYS = new Arguments(new byte[][] {{'0'}});
 
     /** For texts whose length bounds the work and the memory of the compiler. */
     private static final Supervisor UNLIMITED = new Supervisor() {
@@ -77,6 +77,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     private final ScriptCache cache;
     private final ScriptMemory memory;
     private final ThreadShare share;
+    private final Functions functions = new Functions(this);
     private final LongRuns longRuns = new LongRuns();
     private final RateBudget compiledAtOnce =
             new RateBudget(AT_ONCE_BYTES_PER_PERIOD, AT_ONCE_BYTES_PER_PERIOD, Duration.ofMillis(100));
@@ -124,6 +125,10 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     // ---- Commands ----
 
+    public Functions functions() {
+        return functions;
+    }
+
     /** Returns the script with a SHA-1, in capitals or not; or null. */
     public @Nullable Script find(String name) {
         return name.length() == Script.NAME_LENGTH ? cache.find(name.toLowerCase(Locale.ROOT)) : null;
@@ -161,7 +166,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     public Script named(Tenant tenant, Arguments arguments, boolean bySha1, boolean mayCompile) {
         Script script = null;
         if (!bySha1 || arguments.bytes(1).length == Script.NAME_LENGTH) {
-            ScriptCall.countKeys(arguments.from(2));
+            LuaCall.countKeys(arguments.from(2));
             script = bySha1
                     ? cache.use(arguments.text(1).toLowerCase(Locale.ROOT), tenant)
                     : add(tenant, arguments.bytes(1), false, mayCompile);
@@ -186,13 +191,13 @@ public final class Scripts implements EncodedOperation.Decoder {
         if (readOnly && script.declaresWrites()) {
             throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
         }
-        int flags = (version3 ? ScriptCall.VERSION_3 : 0) | (readOnly || script.noWrites() ? ScriptCall.READ_ONLY : 0);
+        int flags = (version3 ? LuaCall.VERSION_3 : 0) | (readOnly || script.noWrites() ? LuaCall.READ_ONLY : 0);
         return Plan.encoded(new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis));
     }
 
     /** Plans the rest of {@code SCRIPT LOAD}, after {@link #load}. */
     public Plan planLoad(Script script) {
-        int flags = ScriptCall.LOAD_ONLY | ScriptCall.READ_ONLY;
+        int flags = LuaCall.LOAD_ONLY | LuaCall.READ_ONLY;
         return script.chunk() == null
                 ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis))
                 : Plan.reply(out -> out.bulk(script.name()));
@@ -221,11 +226,12 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     @Override
     public EncodedOperation decode(byte[] bytes) {
-        if (bytes.length == 0 || bytes[0] != ScriptCall.TAG) {
+        if (bytes.length == 0 || (bytes[0] != ScriptCall.TAG && bytes[0] != FunctionCall.TAG)) {
             return node.decode(bytes);
         }
         try {
-            return ScriptCall.decode(ByteBuffer.wrap(bytes, 1, bytes.length - 1), this);
+            ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
+            return bytes[0] == ScriptCall.TAG ? ScriptCall.decode(in, this) : FunctionCall.decode(in, this);
         } catch (BufferUnderflowException | CommandException e) {
             throw new IllegalArgumentException("a forwarded script is malformed", e);
         }
@@ -245,9 +251,9 @@ public final class Scripts implements EncodedOperation.Decoder {
         }
     }
 
-    void log(Tenant tenant, Script script, String line) {
+    void log(Tenant tenant, String name, String line) {
         if (logLines.tryTake(tenant, 1, nanos())) {
-            log.accept("Script " + script.name() + ": " + line.replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]", " "));
+            log.accept("Script " + name + ": " + line.replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]", " "));
         }
     }
 

@@ -1,6 +1,8 @@
 package dev.varve.replication.messages;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.functions.Library;
+import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
@@ -19,6 +21,7 @@ public final class UserCodec {
     private static final int ADD_SECRET = 3;
     private static final int REMOVE_SECRET = 4;
     private static final int FOUND = 5;
+    private static final int LIBRARIES = 6;
     private static final int CHANGED = 1;
     private static final int REFUSED = 2;
     private static final int FAILED = 3;
@@ -49,6 +52,13 @@ public final class UserCodec {
                 out.u8(REMOVE_SECRET).text(remove.name()).i64(remove.id());
             case UserChange.Found found ->
                 out.u8(FOUND).text(found.name()).i64(found.id()).shortBytes(found.hash());
+            case UserChange.OfLibraries(LibraryChange change) -> {
+                out.u8(LIBRARIES)
+                        .text(change.deleted())
+                        .text(change.mode().name())
+                        .i32(change.added().size());
+                change.added().forEach(library -> out.longBytes(library.encode()));
+            }
         }
         return out.i64(forwarded.sender().secretId()).bytes();
     }
@@ -80,8 +90,19 @@ public final class UserCodec {
             case ADD_SECRET -> new UserChange.AddSecret(name, in.i64(), in.shortBytes(), in.i64());
             case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64());
             case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
+            case LIBRARIES ->
+                new UserChange.OfLibraries(
+                        new LibraryChange(LibraryChange.Mode.valueOf(in.text()), libraries(in), name));
             default -> throw new IllegalArgumentException("unknown kind of user change: " + kind);
         };
+    }
+
+    private static List<Library> libraries(BodyReader in) {
+        List<Library> libraries = new ArrayList<>();
+        for (int left = in.i32(); left > 0; left--) {
+            libraries.add(Library.decode(in.longBytes()));
+        }
+        return libraries;
     }
 
     private static List<Right> rights(BodyReader in) {

@@ -120,7 +120,12 @@ final class CommandTable {
                 "script -2 0 0 0 slow - load:3,exists:-3,flush:-2,kill:2,help:2",
                 ScriptCommands::script,
                 ScriptCommands::scriptInTransaction));
-        plan("function -2 0 0 0 slow -", ScriptCommands::function);
+        plan("fcall" + calls, FunctionCommands.fcall(false));
+        plan("fcall_ro" + calls.replace("noscript", "readonly,noscript"), FunctionCommands.fcall(true));
+        add(RespCommand.of(
+                "function -2 0 0 0 slow - load:-3,delete:3,flush:-2,restore:-3,list:-2,dump:2,stats:2,kill:2",
+                FunctionCommands::function,
+                FunctionCommands::inTransaction));
 
         Help.all().forEach((name, help) -> subcommands(name, "help:2", (connection, arguments) -> help));
     }

@@ -87,6 +87,25 @@ final class Help {
             SET <name> <value> [<name> <value> ...]
                 Change settings until this node restarts. Needs the right admin.
             """,
+            "function",
+            """
+            DELETE <library>
+                Remove a library from all nodes. Like every change, it needs the right admin.
+            DUMP
+                Return all libraries as a payload for RESTORE. Needs the right admin.
+            FLUSH [ASYNC|SYNC]
+                Remove all libraries.
+            KILL
+                End running functions and scripts, as SCRIPT KILL does.
+            LIST [LIBRARYNAME <pattern>] [WITHCODE]
+                Describe the libraries and their functions. The code needs the right admin.
+            LOAD [REPLACE] <code>
+                Check a library, store it on all nodes, and return its name.
+            RESTORE <payload> [APPEND|REPLACE|FLUSH]
+                Add the libraries of a dump, replace those of the same names, or replace all.
+            STATS
+                Count the libraries and the functions.
+            """,
             "latency",
             """
             DOCTOR, GRAPH <event>

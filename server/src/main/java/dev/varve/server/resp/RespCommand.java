@@ -233,7 +233,7 @@ record RespCommand(
     /** Returns whether the reply is far longer than the command, although it has nothing of the store. */
     boolean describesServer() {
         return switch (name) {
-            case "command", "info", "config", "client", "acl", "latency", "cluster" -> true;
+            case "command", "info", "config", "client", "acl", "latency", "cluster", "function" -> true;
             default -> false;
         };
     }
@@ -241,8 +241,17 @@ record RespCommand(
     /** Returns whether the event loop itself may work for up to a millisecond on the reply. */
     boolean surveysServer() {
         return switch (name) {
-            case "command", "info", "config", "slowlog", "sentinel", "wait", "waitaof", "acl", "latency", "cluster" ->
-                true;
+            case "command",
+                    "info",
+                    "config",
+                    "slowlog",
+                    "sentinel",
+                    "wait",
+                    "waitaof",
+                    "acl",
+                    "latency",
+                    "cluster",
+                    "function" -> true;
             default -> false;
         };
     }

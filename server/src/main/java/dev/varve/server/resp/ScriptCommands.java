@@ -125,14 +125,6 @@ final class ScriptCommands {
         return Plan.reply(ReplyWriter::ok);
     }
 
-    /** {@code FUNCTION FLUSH}, which has nothing to do. Varve has no functions. */
-    static Plan function(RespConnection connection, Arguments arguments) {
-        if (!arguments.is(1, "FLUSH")) {
-            throw UnknownCommands.refusal(arguments);
-        }
-        return Plan.reply(ReplyWriter::ok);
-    }
-
     private static Plan exists(Scripts scripts, ScriptLoads loads, Arguments arguments) {
         List<Boolean> known = new ArrayList<>();
         for (int i = 2; i < arguments.size(); i++) {

@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.functions.Libraries;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.GeneralCommands;
@@ -178,6 +179,7 @@ final class ServerInfo {
 
     private static String memory(RespServer server, NetworkContext network) {
         long used = usedBytes();
+        Libraries libraries = server.admin().libraries().known();
         return size("used_memory", (double) used)
                 + size("used_memory_rss", ProcessUsage.residentBytes())
                 + size("used_memory_peak", (double) server.peakBytes(used))
@@ -186,8 +188,8 @@ final class ServerInfo {
                         "mem_clients_normal:" + network.memory().usedBytes(),
                         "used_memory_scripts:" + server.scripts().cachedBytes(),
                         "number_of_cached_scripts:" + server.scripts().cachedScripts(),
-                        "number_of_functions:0",
-                        "number_of_libraries:0");
+                        "number_of_functions:" + libraries.functionCount(),
+                        "number_of_libraries:" + libraries.all().size());
     }
 
     /** Returns the exact line and the rounded one, or none if the size is unknown. */

@@ -21,7 +21,6 @@ final class UnknownCommands {
         add(
                 "the expiry of hash fields. Use EXPIRE on the key",
                 "hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetex hsetex");
-        add("Redis functions. Use EVAL", "function fcall fcall_ro");
         add("Redis's diagnostics. Use the metrics of the HTTP port", "debug pfdebug pfselftest");
         add("Redis's replication. Use varve cluster", "replicaof slaveof sync psync replconf failover");
         add("stopping the server by a command. Send it SIGTERM", "shutdown");

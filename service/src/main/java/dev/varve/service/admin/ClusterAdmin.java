@@ -32,6 +32,7 @@ public final class ClusterAdmin {
     private final ServedStore served;
     private final AuditLog audit;
     private final Questions questions;
+    private final LibraryAdmin libraries;
     private final ShardControl control;
     private final ShardComparisons comparisons;
 
@@ -39,6 +40,7 @@ public final class ClusterAdmin {
         this.served = served;
         this.audit = audit;
         this.questions = new Questions(served);
+        this.libraries = new LibraryAdmin(served, audit);
         this.control = new ShardControl(Shards.of(served), audit);
         this.comparisons = new ShardComparisons(served, Shards.of(served));
     }
@@ -77,6 +79,11 @@ public final class ClusterAdmin {
     /** Asks all nodes about their clients. */
     public Questions questions() {
         return questions;
+    }
+
+    /** The libraries of Redis functions. */
+    public LibraryAdmin libraries() {
+        return libraries;
     }
 
     /** Why clients should use another node now; null if this node takes reads and writes. */

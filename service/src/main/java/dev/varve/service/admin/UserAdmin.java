@@ -210,7 +210,7 @@ public final class UserAdmin {
     }
 
     /** Makes a change, once all nodes have a version that understands it. */
-    private static void change(
+    static void change(
             ServedStore served, UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         served.replica().requireLevel(change.level(), deadlineNanos, failure -> {
             if (failure == null) {
@@ -221,7 +221,7 @@ public final class UserAdmin {
         });
     }
 
-    private static @Nullable ServiceException failure(UserOutcome outcome) {
+    static @Nullable ServiceException failure(UserOutcome outcome) {
         StoreException failure = outcome.failure();
         Refusal refusal = outcome.refusal();
         if (failure != null) {

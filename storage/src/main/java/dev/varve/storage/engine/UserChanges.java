@@ -9,8 +9,8 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Reports changes of the rows of users, which their reader holds in memory. Thread safety: the thread that applies
- * entries calls the package-private methods; any thread calls the public ones.
+ * Reports changes of the rows of users and libraries, which their reader holds in memory. Thread safety: the thread
+ * that applies entries calls the package-private methods; any thread calls the public ones.
  */
 public final class UserChanges {
 
@@ -49,7 +49,7 @@ public final class UserChanges {
         if (header.type() == RecordType.WRITES) {
             FrameCursor frames = FrameCursor.trusted(payload);
             while (frames.next()) {
-                if (UserRows.changedBy(frames)) {
+                if (UserRows.changesTable(frames)) {
                     logged = header.index();
                 }
             }
@@ -58,7 +58,7 @@ public final class UserChanges {
 
     /** Looks at a frame that is about to be applied. */
     void applying(FrameCursor frame) {
-        applied |= UserRows.changedBy(frame);
+        applied |= UserRows.changesTable(frame);
     }
 
     /** Makes a revision visible, which is the last applied one, and reports the changes of users up to it. */

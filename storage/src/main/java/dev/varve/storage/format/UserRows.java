@@ -9,20 +9,32 @@ public final class UserRows {
     /** The first byte of their keys. */
     public static final byte KIND = 3;
 
+    /** The first byte of the keys of the libraries of Redis functions. A node holds them in memory with the users. */
+    public static final byte LIBRARIES = 32;
+
     private UserRows() {}
+
+    /** True if the current frame of a cursor may change the row of a user or of a library. */
+    public static boolean changesTable(FrameCursor frame) {
+        return frame.keyspace() == Frames.SYSTEM && (changedBy(frame) || changedBy(frame, LIBRARIES));
+    }
 
     /** True if the current frame of a cursor may change the row of a user. */
     public static boolean changedBy(FrameCursor frame) {
+        return changedBy(frame, KIND);
+    }
+
+    private static boolean changedBy(FrameCursor frame, byte kind) {
         if (frame.keyspace() != Frames.SYSTEM || frame.keyLength() == 0) {
             return false;
         }
         int first = Byte.toUnsignedInt(frame.payload().get(frame.keyOffset()));
         return switch (frame.kind()) {
-            case FrameKind.PUT, FrameKind.DELETE -> first == KIND;
+            case FrameKind.PUT, FrameKind.DELETE -> first == kind;
             case FrameKind.RANGE_DELETE ->
-                first <= KIND
+                first <= kind
                         && (frame.valueLength() == 0
-                                || Byte.toUnsignedInt(frame.payload().get(frame.valueOffset())) >= KIND);
+                                || Byte.toUnsignedInt(frame.payload().get(frame.valueOffset())) >= kind);
             default -> false;
         };
     }

@@ -51,6 +51,8 @@ final class CostlyRequests {
             1 script load $endless ; evalsha $endlessSha 1 $key
             1 script load $endless ; evalsha_ro $endlessSha 1 $key
             1 script load return[[$value]]
+            1 fcall spinWriting 1 $key
+            1 fcall_ro spin 1 $key
             500 multi ; <incr $other ;> exec
             1 config get $short
             500 command info <set>

@@ -197,6 +197,12 @@ class NeighboursTest {
         boolean keysStay = !row.isFor("flushdb") && !row.isFor("flushall");
         String secret = secret(needsAll ? "boss" : "greedy");
         plant(form.data());
+        if (row.callsFunction()) {
+            try (Wire wire = Neighbour.login(redisPort, secret("boss"))) {
+                assertThat(wire.call("FUNCTION", "LOAD", "REPLACE", Row.LIBRARY).text())
+                        .contains("rows");
+            }
+        }
         planted = List.of(Need.WRITE, Need.ALL_KEYS).contains(row.need()) ? null : planted;
         int port = row.isRedis() ? redisPort : httpPort;
         List<byte[]> requests = form.bytes(secret);

@@ -116,7 +116,20 @@ final class Requests {
             LOGIN script exists <$text>
             LOGIN script kill
             LOGIN script help
-            LOGIN function flush
+            WRITE fcall set 1 $key $value
+            READ fcall get 1 $key
+            READ fcall_ro get 1 $key
+            LOGIN function list libraryname $text
+            ADMIN function list withcode
+            LOGIN function stats
+            LOGIN function kill
+            LOGIN function help
+            ADMIN function dump
+            ADMIN function restore $text
+            ADMIN function load $text
+            ADMIN function load replace $library
+            ADMIN function delete $text
+            ADMIN function flush
             LOGIN keys $prefix*
             LOGIN keys *
             LOGIN scan 0 match $prefix* count 100000

@@ -182,6 +182,10 @@ class RightsTest {
                 wire.call("CONFIG", "SET", "notify-keyspace-events", "");
             }
         }
+        try (Wire wire = login(ways.getFirst(), root)) {
+            assertThat(wire.call("FUNCTION", "LOAD", "REPLACE", Row.LIBRARY).text())
+                    .contains("rows");
+        }
         faults.clear();
     }
 
@@ -240,6 +244,7 @@ class RightsTest {
         for (Way way : ways) {
             try (Wire wire = login(way, root)) {
                 all.append(wire.call("CONFIG", "GET", "*")).append(wire.call("SCRIPT", "EXISTS", Row.SCRIPT_SHA));
+                all.append(wire.call("FUNCTION", "DUMP"));
             }
         }
         return all.toString().replaceAll("\"revision\":\"[^\"]*\"", "");

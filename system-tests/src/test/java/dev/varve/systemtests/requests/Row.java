@@ -30,6 +30,16 @@ record Row(Need need, String line, @Nullable String body) {
     private static final String DUMP =
             new String(HexFormat.of().parseHex("01020161c0070600c6ac08cd051efac7"), ISO_8859_1);
 
+    /** Has the functions that the rows call; {@code $library} stands for it. */
+    static final String LIBRARY = """
+            #!lua name=rows
+            redis.register_function('set', function(keys, args) return redis.call('set', keys[1], args[1]) end)
+            redis.register_function{function_name='get', flags={'no-writes'},
+                callback=function(keys) return redis.call('get', keys[1]) end}
+            redis.register_function{function_name='spin', flags={'no-writes'}, callback=function() repeat until false end}
+            redis.register_function('spinWriting', function() repeat until false end)
+            """;
+
     private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
 
     /** The right that a request needs. {@code READ} and {@code WRITE} are about the keys that it names. */
@@ -75,6 +85,11 @@ record Row(Need need, String line, @Nullable String body) {
         return isRedis()
                 ? (line + " ").startsWith(entry + " ")
                 : line.split("\\?", -1)[0].replace("$text", "{id}").equals(entry);
+    }
+
+    /** Returns whether the command needs the {@link #LIBRARY}. */
+    boolean callsFunction() {
+        return isFor("fcall") || isFor("fcall_ro");
     }
 
     /** Returns whether the command cannot be queued in a transaction. */
@@ -136,6 +151,7 @@ record Row(Need need, String line, @Nullable String body) {
                         case "$script" -> SCRIPT;
                         case "$sha" -> SCRIPT_SHA;
                         case "$dump" -> DUMP;
+                        case "$library" -> LIBRARY;
                         default -> input.fill(word, repetition);
                     });
         }

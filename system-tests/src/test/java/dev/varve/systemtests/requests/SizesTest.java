@@ -156,6 +156,8 @@ class SizesTest {
                 try (VarveClient client = node.client()) {
                     if (row.has("$sha")) {
                         wire.call("SCRIPT", "LOAD", Row.SCRIPT);
+                    } else if (row.callsFunction()) {
+                        wire.call("FUNCTION", "LOAD", "REPLACE", Row.LIBRARY);
                     }
                     trial.run(row, wire, what);
                     if (row.isRedis() && !row.isFor("quit")) {

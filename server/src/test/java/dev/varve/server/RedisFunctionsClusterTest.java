@@ -1,0 +1,102 @@
+package dev.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.resp.RedisSocket;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Functions and {@code --resp-cluster} on all nodes: without shards, with them, and after the loss of the leader. */
+@Tag("proof")
+@Timeout(300)
+class RedisFunctionsClusterTest {
+
+    private ShardedCluster cluster;
+    private int version;
+
+    @BeforeEach
+    void create(@TempDir Path directory) throws IOException {
+        RespOptions asCluster = new RespOptions(null, "varve", 16, Duration.ofSeconds(30), 0, true);
+        cluster = new ShardedCluster(directory, 4, options -> options.respOptions(asCluster));
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    @Test
+    void everyNodeKnowsTheLibrariesAndTheMaster() {
+        cluster.startAll();
+        List<String> all = cluster.nodes();
+        String follower = cluster.leader(0).equals("a") ? "b" : "a";
+        load(follower);
+        check(all);
+
+        cluster.enable();
+        int second = cluster.split("m");
+        check(all);
+        load(cluster.without(second));
+        check(all);
+
+        String lost = cluster.leader(0);
+        List<String> others = all.stream().filter(node -> !node.equals(lost)).toList();
+        cluster.stop(lost);
+        load(others.getFirst());
+        check(others);
+        cluster.start(lost);
+        cluster.awaitReady(lost);
+        assertThat(call(lost, "FUNCTION", "LIST", "WITHCODE")).contains("return " + version);
+        check(all);
+    }
+
+    private void load(String node) {
+        String code = """
+                #!lua name=pair
+                redis.register_function('set', function(keys, args)
+                    redis.call('mset', keys[1], args[1], keys[2], args[1]) return %d end)
+                redis.register_function{function_name='get', flags={'no-writes'},
+                    callback=function(keys) return redis.call('mget', keys[1], keys[2]) end}
+                """.formatted(++version);
+        assertThat(call(node, "FUNCTION", "LOAD", "REPLACE", code)).isEqualTo("pair");
+    }
+
+    private void check(List<String> nodes) {
+        for (String node : nodes) {
+            assertThat(call(node, "FCALL", "set", "2", "a", "z", node)).as(node).isEqualTo(":" + version);
+            assertThat(call(node, "FCALL", "get", "2", "z", "a")).isEqualTo("*2 " + node + " " + node);
+            assertThat(call(node, "FCALL_RO", "get", "2", "z", "z")).isEqualTo("*2 " + node + " " + node);
+            ShardedCluster.until(node + " names the leader first, and then the running nodes", () -> {
+                String start = "*1 *" + (2 + nodes.size()) + " :0 :16383 *4 127.0.0.1 :";
+                return call(node, "CLUSTER", "SLOTS").startsWith(start + cluster.resp(cluster.leader(0)) + " ");
+            });
+            assertThat(call(node, "CLUSTER", "NODES"))
+                    .containsOnlyOnce("myself")
+                    .containsOnlyOnce("master");
+        }
+    }
+
+    /** Repeats a command during an election. */
+    private String call(String node, String... command) {
+        List<String> replies = new ArrayList<>();
+        ShardedCluster.until(node + " answers " + command[0], () -> {
+            try (RedisSocket client = cluster.redis(node)) {
+                replies.add(client.call(command).replaceAll("\\$\\d+ ?", ""));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            return !replies.getLast().matches("-(LOADING|UNKNOWN) .*");
+        });
+        return replies.getLast();
+    }
+}
